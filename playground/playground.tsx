@@ -11,7 +11,7 @@ import { render } from "preact";
 import { createClock } from "../adapters/web/clock.ts";
 import { webCrypto } from "../adapters/web/crypto.ts";
 import { webHost } from "../adapters/web/host.ts";
-import { messageOf } from "../core/types/errors.ts";
+import { messageOf } from "../core/errors/errors.ts";
 import { sharedClock } from "./cluster/clock.ts";
 import { startCluster } from "./cluster/cluster.ts";
 import { clientOver, loopbackFetch } from "./cluster/loopback.ts";

@@ -1,9 +1,9 @@
+import { AgentError } from "../../core/errors/errors.ts";
 import { unmapIpv4 } from "../../core/limits/client-network.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { DatagramSocket, Datagrams, Packet } from "../../core/ports/datagrams.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
-import { AgentError } from "../../core/types/errors.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import { sendAttemptsMax, toSocketHost } from "../node-api/net/datagrams.ts";
 import { createPerAddressDatagrams, type PortReuseOptions } from "../node-api/net/every-address.ts";
 import { bindErrorCode, socketErrorText } from "../node-api/system/go-errors.ts";

@@ -1,4 +1,4 @@
-import { brandClass } from "../../core/types/brand.ts";
+import { brandClass } from "../../core/errors/brand.ts";
 
 /** A failure of the client. docs/reference/javascript-client.md explains each code. */
 export class ConsulError extends Error {

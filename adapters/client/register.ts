@@ -1,6 +1,6 @@
 /** An instance of a service that stays registered for as long as its process lives. */
 
-import { isError } from "../../core/types/errors.ts";
+import { isError } from "../../core/errors/errors.ts";
 import { runDetached } from "./context.ts";
 import { type Definition, parseRegistration, processTag, type RegistrationOptions } from "./definition.ts";
 import type { Platform } from "./platform.ts";

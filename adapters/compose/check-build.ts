@@ -1,6 +1,6 @@
 /** Checks the plugins of a build. It runs under Bun, which imports them as the executable will. */
 import { emptySources, loadConfig } from "../../core/config/load.ts";
-import { messageOf } from "../../core/types/errors.ts";
+import { messageOf } from "../../core/errors/errors.ts";
 import type { FullRuntime } from "../node-api/runtime.ts";
 import { leftOutSuffix } from "./left-out.ts";
 import { loadProgram, type Program, type RunConsulOptions } from "./program.ts";

@@ -10,9 +10,9 @@
 // This must stay first: tsyringe refuses to load without it, and Bun evaluates CommonJS early.
 import "reflect-metadata/lite";
 import { container, type DependencyContainer, instanceCachingFactory } from "tsyringe";
+import { AgentError } from "../../core/errors/errors.ts";
 import { type AnyPlugin, isInternalPlugin } from "../../core/plugin/host.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import { type Override, pluginInjectionPrefix, portInjectionPrefix, tokens } from "./tokens.ts";
 import type { AgentPlugin, PreparedPlugins, UserPluginsOptions } from "./user-plugins.ts";
 

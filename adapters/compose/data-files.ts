@@ -5,7 +5,7 @@ import type { Clock } from "../../core/ports/clock.ts";
 import type { Host } from "../../core/ports/host.ts";
 import { decodeConfiguration } from "../../core/raft/membership.ts";
 import { entryCommand, entryConfiguration, entryNoop } from "../../core/raft/messages.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import { type DirectoryLock, lockDirectory, requireUnlocked } from "../node-api/storage/directory-lock.ts";
 import { measureFileSystem } from "../node-api/storage/disk-space.ts";
 import { tryFlock } from "../node-api/storage/file-lock.ts";

@@ -31,12 +31,12 @@ import {
 } from "../../core/config/definitions-from-code.ts";
 import type { ConfigInput } from "../../core/config/input.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
 import { type ExtensionPoint, type InternalPlugin, repairApi } from "../../core/plugin/plugin.ts";
 import { type Address, type Clock, formatAddress, type Host, type Runtime } from "../../core/ports/mod.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import {
   boolean,

@@ -1,7 +1,7 @@
 /** Creates the clients of an embedded agent, and closes them before the agent leaves or stops. */
 import { parseOptions, parseSetting } from "../../core/config/arguments.ts";
+import { assert } from "../../core/errors/errors.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
-import { assert } from "../../core/types/errors.ts";
 import { string } from "../../core/values/rules.ts";
 import type { Client } from "../client/create.ts";
 import { warnOnConsole } from "../client/transport.ts";

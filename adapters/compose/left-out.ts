@@ -2,8 +2,8 @@
 import type { AgentConfig } from "../../core/config/config.ts";
 import { allChecksOf, type ServiceDefinition } from "../../core/config/definitions/definitions.ts";
 import type { ConfigSources } from "../../core/config/load.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import type { Hooks } from "../../core/plugin/hooks.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import { listOf, string } from "../../core/values/rules.ts";
 import { type Requirement, requirements } from "./required-plugins.ts";
 

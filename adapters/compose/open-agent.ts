@@ -1,6 +1,6 @@
 import { Agent, type AgentDependencies } from "../../core/agent/agent.ts";
 import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
-import { AgentError } from "../../core/types/errors.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import { requirePlugins } from "./required-plugins.ts";
 
 /** Opens the storage, determines the node's ID, and creates the agent without starting it. */

@@ -1,9 +1,9 @@
 /** Loads the commands of plugins, and runs them like the built-in ones. */
 import { delimiter, isAbsolute } from "node:path";
 import { pluginOfFlag } from "../../core/config/plugins.ts";
+import { messageOf } from "../../core/errors/errors.ts";
 import { proxyFromEnvironment } from "../../core/go/http-proxy.ts";
 import { pause } from "../../core/ports/clock.ts";
-import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { integer } from "../../core/values/rules.ts";
 import type { AddedCommand } from "../../plugins/cli/added-commands.ts";

@@ -1,7 +1,7 @@
 /** The options of `runConsul`. They are read only by the commands that need them. */
 import { parseOptions, parseSetting } from "../../core/config/arguments.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import { type Rules, rule } from "../../core/values/rules.ts";
 import type { Plugin } from "../plugin/plugin.ts";
 import { type Feature, parseWithout, requireFeature } from "./left-out.ts";

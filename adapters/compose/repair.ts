@@ -3,7 +3,7 @@ import type { CheckRunReport } from "../../core/api/local.ts";
 import type { Repair, RepairApi, RepairResult } from "../../core/api/repair.ts";
 import type { WriteOptions } from "../../core/api/store.ts";
 import { parseArgument, parseOptions } from "../../core/config/arguments.ts";
-import { AgentError } from "../../core/types/errors.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import { boolean, defined, nonEmpty, type Rules, string } from "../../core/values/rules.ts";
 
 /** The datacenter and ACL token of a request. Default: the agent's datacenter and default token. */

@@ -1,8 +1,8 @@
 /** A feature that the configuration enables must not be silently missing. */
 import { isPrimaryDatacenter } from "../../core/config/acl.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import type { AnyPlugin } from "../../core/plugin/host.ts";
-import { AgentError } from "../../core/types/errors.ts";
 
 export interface Requirement {
   readonly plugin: string;

@@ -1,7 +1,7 @@
+import { messageOf } from "../../core/errors/errors.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { Host, SystemdNotifyState } from "../../core/ports/host.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
-import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 
 /** Keep-alive pings within the watchdog's time, so that one may be lost and the next be late. */

@@ -5,10 +5,10 @@
  * an invalid block. A mistake in a plugin's code only disables that plugin, unless it is required.
  */
 import { mergePluginSettings, type PluginEntry, type PluginSettings } from "../../core/config/plugins.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import { type AnyPlugin, isInternalPlugin } from "../../core/plugin/host.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import { PluginInstance, requiredPluginError, setupTimeout } from "../plugin/instance.ts";
 import { parsePlugin } from "../plugin/parse.ts";
 import type { Plugin } from "../plugin/plugin.ts";

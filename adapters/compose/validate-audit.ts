@@ -2,7 +2,7 @@
 import { access, constants, lstat, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import type { AuditConfig } from "../../core/config/audit.ts";
-import { messageOf } from "../../core/types/errors.ts";
+import { messageOf } from "../../core/errors/errors.ts";
 
 /** Rejects if plugins/audit could not write the file of a sink. */
 export async function validateAuditPaths({ sinks }: AuditConfig): Promise<void> {

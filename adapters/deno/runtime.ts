@@ -1,4 +1,4 @@
-import type { Bytes } from "../../core/types/bytes.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import type { OutputDescriptor } from "../node-api/host/output-sink.ts";
 import { createNodeApiRuntime, type FullRuntime, type RuntimeOptions } from "../node-api/runtime.ts";
 import { aesGcm } from "../shared/crypto/aes-gcm.ts";

@@ -10,10 +10,10 @@
  * variables, and platform.ts has the types of the platform.
  */
 import { parseOptions } from "../../core/config/arguments.ts";
+import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import { isChangedByUrlParser } from "../../core/go/url.ts";
 import { isInternalPlugin } from "../../core/plugin/host.ts";
 import type { Alarms } from "../../core/ports/alarms.ts";
-import { AgentError, messageOf } from "../../core/types/errors.ts";
 import { type Duration, duration, listOf, type Rules } from "../../core/values/rules.ts";
 import { createRendezvous, durableObjectStorage, type Rendezvous } from "../../plugins/auto-join/rendezvous/extension.ts";
 import { hashOf, matchesHash } from "../../plugins/auto-join/rendezvous/secrets.ts";

@@ -4,10 +4,11 @@
  *
  *   asleep ──request or alarm──► starts, and does all that is overdue ──► awake ──idle──► asleep
  */
+
+import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import type { Alarms } from "../../core/ports/alarms.ts";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
-import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { EpochMillis, Millis } from "../../core/types/ids.ts";
 import type { AgentHandle } from "../compose/embed.ts";
 import type { SqlStorage } from "./platform.ts";

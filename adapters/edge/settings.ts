@@ -1,5 +1,5 @@
 import type { ConfigInput } from "../../core/config/input.ts";
-import { AgentError, messageOf } from "../../core/types/errors.ts";
+import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import { isStrongSecret } from "../../plugins/auto-join/rendezvous/secrets.ts";
 
 /** The Worker's variables and secrets. */

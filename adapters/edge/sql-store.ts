@@ -1,4 +1,4 @@
-import { type Bytes, concat } from "../../core/types/bytes.ts";
+import { type Bytes, concat } from "../../core/values/bytes.ts";
 import type { KeyValueStore } from "../web/key-value-store.ts";
 import type { SqlStorage } from "./platform.ts";
 

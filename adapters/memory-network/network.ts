@@ -1,8 +1,8 @@
+import { AgentError } from "../../core/errors/errors.ts";
 import type { DatagramSocket, Datagrams, Packet } from "../../core/ports/datagrams.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import { type Random, randomBelow, randomBetween } from "../../core/ports/random.ts";
 import type { StreamListener, Streams } from "../../core/ports/streams.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { Machine } from "./machine.ts";
 import { connectPair, type SimStream } from "./stream.ts";

@@ -1,8 +1,8 @@
+import { AgentError, assert } from "../../core/errors/errors.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
-import { type Bytes, concat } from "../../core/types/bytes.ts";
-import { AgentError, assert } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { type Bytes, concat } from "../../core/values/bytes.ts";
 import type { Machine } from "./machine.ts";
 
 /** Bytes written and not yet read by the other side; beyond it `write` says false. */

@@ -6,10 +6,10 @@
  * at 130.
  */
 import type { CipherGCMTypes } from "node:crypto";
+import { assert } from "../../core/errors/errors.ts";
 import { type Crypto, nonceLength, type Sha256, tagLength } from "../../core/ports/crypto.ts";
 import type { WebCrypto } from "../../core/ports/web-crypto.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
-import { assert } from "../../core/types/errors.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import { lazyBuiltin } from "./system/builtin.ts";
 
 const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");

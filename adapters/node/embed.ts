@@ -6,8 +6,8 @@ import { createRuntime } from "./runtime.ts";
 
 export type { CheckDefinitionInput, ServiceDefinitionInput } from "../../core/config/definitions-from-code.ts";
 export type { ConfigInput } from "../../core/config/input.ts";
+export { AgentError, type ErrorCode } from "../../core/errors/errors.ts";
 export type { Logger } from "../../core/ports/telemetry.ts";
-export { AgentError, type ErrorCode } from "../../core/types/errors.ts";
 export type { ClusterHandle, ClusterMember, CreateClusterOptions } from "../compose/cluster/cluster.ts";
 export type { AgentHandle, CreateAgentOptions } from "../compose/embed.ts";
 export type { NodeHandle } from "../compose/repair.ts";

@@ -7,13 +7,13 @@
  */
 
 import type { PluginStatus } from "../../core/api/plugins.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import { discoveryProviders } from "../../core/plugin/discovery.ts";
 import { createPluginLogger } from "../../core/plugin/logger.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
 import { type Clock, pause } from "../../core/ports/clock.ts";
 import { abortWith, CancelSource } from "../../core/time/cancel-source.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { addAuditSink } from "./extensions/audit-sinks.ts";
 import { addCheckType } from "./extensions/check-types.ts";

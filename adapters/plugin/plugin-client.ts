@@ -4,9 +4,9 @@
  */
 
 import { aclNotBootstrappedError, unknownTokenError } from "../../core/acl/denial.ts";
+import { dialPrefix, noKnownServersMessage, noLeader } from "../../core/errors/errors.ts";
 import { Backoff } from "../../core/limits/backoff.ts";
 import { pause } from "../../core/ports/clock.ts";
-import { dialPrefix, noKnownServersMessage, noLeader } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { anyCancel } from "../../plugins/http/request.ts";
 import { notRunningMessage } from "../../plugins/http/route.ts";

@@ -1,7 +1,7 @@
 /** The behaviour that the agent needs from every storage adapter. */
 import assert from "node:assert/strict";
 import type { LogEntry, Storage } from "../../core/ports/storage.ts";
-import { type Bytes, concat, text, utf8 } from "../../core/types/bytes.ts";
+import { type Bytes, concat, text, utf8 } from "../../core/values/bytes.ts";
 import type { KeyValueStore } from "../web/key-value-store.ts";
 import { collect, entry, pattern, stream } from "./test-data.ts";
 

@@ -1,7 +1,7 @@
 /** `proconsul/storage`: interfaces for keeping an embedded agent's data in your own database. */
 import { parseSetting } from "../../core/config/arguments.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import type { Storage } from "../../core/ports/storage.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import { callback } from "../../core/values/rules.ts";
 import { openKeyValueStorage } from "../web/key-value-storage.ts";
 import type { OpenKeyValueStore } from "../web/key-value-store.ts";

@@ -1,6 +1,6 @@
 /** Sample data for tests of storage. */
 import type { LogEntry } from "../../core/ports/storage.ts";
-import { type Bytes, concat, utf8 } from "../../core/types/bytes.ts";
+import { type Bytes, concat, utf8 } from "../../core/values/bytes.ts";
 
 export function entry(index: number, term: number, data: string | Bytes = `${term}.${index}`): LogEntry {
   return { index, term, type: 0, data: typeof data === "string" ? utf8(data) : data };

@@ -4,7 +4,7 @@
  */
 
 import { parseOptions } from "../../core/config/arguments.ts";
-import { AgentError } from "../../core/types/errors.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import { callback, type Rules } from "../../core/values/rules.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { uiPlugin } from "../../plugins/ui/plugin.ts";
@@ -17,8 +17,8 @@ import { withoutCompression } from "./uncompressed.ts";
 
 export type { CheckDefinitionInput, ServiceDefinitionInput } from "../../core/config/definitions-from-code.ts";
 export type { ConfigInput } from "../../core/config/input.ts";
+export { AgentError, type ErrorCode } from "../../core/errors/errors.ts";
 export type { Logger } from "../../core/ports/telemetry.ts";
-export { AgentError, type ErrorCode } from "../../core/types/errors.ts";
 export type { AgentHandle } from "../compose/embed.ts";
 export type { NodeHandle } from "../compose/repair.ts";
 export { type Override, override, type Token, tokens } from "../compose/tokens.ts";

@@ -1,7 +1,8 @@
 /** A machine without files and signals. It has only loopback, and its terminal is the console. */
+
+import { AgentError } from "../../core/errors/errors.ts";
 import type { Host } from "../../core/ports/host.ts";
-import { emptyBytes, text } from "../../core/types/bytes.ts";
-import { AgentError } from "../../core/types/errors.ts";
+import { emptyBytes, text } from "../../core/values/bytes.ts";
 
 function lacks(things: string, act: string): never {
   throw new AgentError("not-supported", { message: `Cannot ${act}: browsers and edge runtimes have no ${things}` });

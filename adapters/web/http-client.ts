@@ -3,10 +3,10 @@
  * over TLS or sockets, so a request that needs it is refused.
  */
 
+import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import type { Clock, HttpClient, HttpClientRequest, HttpClientResponse } from "../../core/ports/mod.ts";
 import { abortWith } from "../../core/time/cancel-source.ts";
-import { type Bytes, concat } from "../../core/types/bytes.ts";
-import { AgentError, messageOf } from "../../core/types/errors.ts";
+import { type Bytes, concat } from "../../core/values/bytes.ts";
 import { redirectRequestOf } from "../shared/http/http-redirect.ts";
 
 export function fetchClient(clock: Clock): HttpClient {

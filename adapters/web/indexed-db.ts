@@ -3,8 +3,8 @@
  * it.
  */
 import { createStore, get, promisifyRequest, type UseStore } from "idb-keyval";
+import { AgentError } from "../../core/errors/errors.ts";
 import { directoryInUseCause } from "../../core/ports/storage.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { KeyValueStore } from "./key-value-store.ts";
 

@@ -1,5 +1,5 @@
 import type { FileStore } from "../../core/ports/storage.ts";
-import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";
+import { type Bytes, concat, emptyBytes } from "../../core/values/bytes.ts";
 import { checkedFileName } from "../shared/storage/file-name.ts";
 import type { KeyValueStore } from "./key-value-store.ts";
 

@@ -1,6 +1,6 @@
+import { AgentError } from "../../core/errors/errors.ts";
 import type { SnapshotMeta, SnapshotStore } from "../../core/ports/storage.ts";
-import { type Bytes, text, utf8 } from "../../core/types/bytes.ts";
-import { AgentError } from "../../core/types/errors.ts";
+import { type Bytes, text, utf8 } from "../../core/values/bytes.ts";
 import { snapshotsKept } from "../shared/storage/memory.ts";
 import { deletionsForKeys, type KeyValueStore, sortableNumber } from "./key-value-store.ts";
 

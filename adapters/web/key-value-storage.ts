@@ -5,9 +5,10 @@
  *   vote              the term and the vote           piece/ID/N     a piece of its content
  *   log/INDEX         one entry                       file/NAME      a small file
  */
+
+import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import type { Storage } from "../../core/ports/storage.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
-import { AgentError, messageOf } from "../../core/types/errors.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import { listOf, type Rule, rule, string, typeOf } from "../../core/values/rules.ts";
 import { checkAndStampDataFormat } from "../shared/storage/data-format.ts";
 import { KeyValueFileStore } from "./key-value-files.ts";

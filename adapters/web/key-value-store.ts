@@ -1,4 +1,4 @@
-import type { Bytes } from "../../core/types/bytes.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 
 /**
  * A transactional key-value store: the minimum that an agent needs from a database. Calls must take

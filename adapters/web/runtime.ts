@@ -9,8 +9,9 @@
  * No file here imports a `node:` module. clock.ts, crypto.ts and host.ts are the other ports, and
  * embed.ts is the library.
  */
+
+import { AgentError } from "../../core/errors/errors.ts";
 import type { Host, LogLevel, LogMonitor, Runtime } from "../../core/ports/mod.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import { compression } from "../shared/compression.ts";
 import { createRandom, seedFromBytes } from "../shared/crypto/random.ts";
 import { memoryStorage } from "../shared/storage/memory.ts";

@@ -2,7 +2,7 @@
 
 import { rowsBetweenPauses, type Steps, sortInSteps, visitAll } from "../limits/steps.ts";
 import type { Crypto } from "../ports/crypto.ts";
-import { toHex, utf8 } from "../types/bytes.ts";
+import { toHex, utf8 } from "../values/bytes.ts";
 import {
   type Action,
   type Authorizer,

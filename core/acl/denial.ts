@@ -1,6 +1,7 @@
 /** The errors of access control. Clients and real agents recognise them by their first words. */
+
+import { AgentError, messageOf } from "../errors/errors.ts";
 import { goQuote } from "../go/text.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
 import { anonymousToken } from "./acl.ts";
 import type { Permission } from "./authorizer.ts";
 

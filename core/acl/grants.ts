@@ -1,7 +1,7 @@
 /** Collects the rules of a token from its policies, identities, templated policies and roles. */
 import type { PolicyRecord, RuleSources, TokenRecord, TokenWithRolesAndPolicies } from "../catalog/model/acl-records.ts";
+import { AgentError } from "../errors/errors.ts";
 import { type Steps, visitAll } from "../limits/steps.ts";
-import { AgentError } from "../types/errors.ts";
 import { aclResources, isNamedResource, type Rule } from "./authorizer.ts";
 import { parseRules, type Syntax } from "./rules.ts";
 import { templates } from "./templates.ts";

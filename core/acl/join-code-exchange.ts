@@ -18,8 +18,9 @@ import {
   type JoinCodeUse,
 } from "../catalog/model/join-code-records.ts";
 import type { WebCrypto } from "../ports/web-crypto.ts";
-import { type Bytes, emptyBytes, fromHex, text, toHex, utf8 } from "../types/bytes.ts";
-import { isObject, type Json, type JsonObject } from "../types/json.ts";
+import type { Json, JsonObject } from "../types/json.ts";
+import { type Bytes, emptyBytes, fromHex, text, toHex, utf8 } from "../values/bytes.ts";
+import { isObject } from "../values/json.ts";
 import { formatCode, type Issuer, type JoinCode, joinSecretLength } from "./join-code.ts";
 
 /** All that a new agent needs to join. Texts that do not apply are empty. */

@@ -7,10 +7,10 @@
  * URL without the scheme, which the form names.
  */
 import { crc32 } from "../codec/checksums.ts";
+import { AgentError, assert } from "../errors/errors.ts";
 import { formatIp, parseUnmappedIp } from "../go/ip.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
-import { type Bytes, concat, text, utf8 } from "../types/bytes.ts";
-import { AgentError, assert } from "../types/errors.ts";
+import { type Bytes, concat, text, utf8 } from "../values/bytes.ts";
 
 export type Issuer =
   | { readonly kind: "server"; readonly address: Address }

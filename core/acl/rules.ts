@@ -9,6 +9,8 @@
  * was written for a later version, with `identity`, is still accepted. But a new policy is refused
  * if it sets a field twice, or has a `deny` that would be ignored.
  */
+
+import { AgentError, rejected } from "../errors/errors.ts";
 import { parseJson } from "../go/json.ts";
 import { goQuote } from "../go/text.ts";
 import { stringTokenValue } from "../hcl/hcl.ts";
@@ -17,7 +19,6 @@ import { formatParseError, type HclItem, type HclNode, parseHclFile } from "../h
 import type { HclPosition, HclToken } from "../hcl/scanner.ts";
 import { type Steps, visitAll } from "../limits/steps.ts";
 import { policyCharactersMax } from "../limits/work-limits.ts";
-import { AgentError, rejected } from "../types/errors.ts";
 import { type Resource, type Rule, unnamedResources } from "./authorizer.ts";
 
 /** The resources that are written as blocks, each with the Go type that Consul's errors print. */

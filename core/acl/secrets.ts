@@ -1,6 +1,6 @@
 /** Finds and compares secrets so that the time taken reveals nothing about them. */
 import type { Crypto } from "../ports/crypto.ts";
-import { toHex, utf8 } from "../types/bytes.ts";
+import { toHex, utf8 } from "../values/bytes.ts";
 
 /** Stands for a secret that the reader may not see. It is nobody's secret. */
 export const hiddenSecret = "<hidden>";

@@ -10,9 +10,10 @@ import type {
   TaggedAclRecord,
   UnindexedAclRecord,
 } from "../catalog/model/acl-records.ts";
-import { rejected } from "../types/errors.ts";
+import { rejected } from "../errors/errors.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
-import { type JsonObject, withoutEmpty } from "../types/json.ts";
+import type { JsonObject } from "../types/json.ts";
+import { withoutEmpty } from "../values/json.ts";
 import { templates } from "./templates.ts";
 
 /** A record as a user wants it. Its links have an ID or a name. A new record may lack its ID. */

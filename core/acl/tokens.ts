@@ -3,8 +3,8 @@ import type { Catalog } from "../catalog/catalog.ts";
 import type { TokenRecord, UnindexedAclRecord } from "../catalog/model/acl-records.ts";
 import { jsonWithSortedKeys } from "../go/json-write.ts";
 import { type Clock, type Crypto, uuid } from "../ports/mod.ts";
-import { toBase64, toHex, utf8 } from "../types/bytes.ts";
 import type { Json } from "../types/json.ts";
+import { toBase64, toHex, utf8 } from "../values/bytes.ts";
 import { foldCase } from "../values/names.ts";
 import { hashSecret } from "./secrets.ts";
 

@@ -1,5 +1,5 @@
+import { messageOf } from "../errors/errors.ts";
 import type { FileStore, Storage } from "../ports/mod.ts";
-import { messageOf } from "../types/errors.ts";
 import { dataDirNotWritable } from "../warnings/resources.ts";
 import type { WarningSink } from "../warnings/warnings.ts";
 

@@ -1,8 +1,8 @@
 /** The agent's own ID, by which other members and the catalog know it. */
 import type { AgentConfig } from "../config/config.ts";
+import { AgentError } from "../errors/errors.ts";
 import { type Crypto, type FileStore, type Host, type Logger, uuid } from "../ports/mod.ts";
-import { strictText, utf8 } from "../types/bytes.ts";
-import { AgentError } from "../types/errors.ts";
+import { strictText, utf8 } from "../values/bytes.ts";
 
 const uuidForm = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 

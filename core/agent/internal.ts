@@ -233,6 +233,7 @@ export {
 export type { Command, CommandResult, JoinCodeCommand } from "../catalog/model/commands.ts";
 export type { QueryOf, QueryResults, ResultItemOf } from "../catalog/model/queries.ts";
 export type { CheckServiceNode, Indexed } from "../catalog/model/records.ts";
+export { badRequest, isServerOutageError, rejected } from "../errors/errors.ts";
 export { formatDuration } from "../go/duration.ts";
 export { parseHttpUrl } from "../go/http-url.ts";
 export { formatIp, parseIp, parseUnmappedIp, specialNetworks } from "../go/ip.ts";
@@ -261,14 +262,14 @@ export {
   randomBelow,
   shuffle,
 } from "../ports/mod.ts";
-export { compareAsUtf8 } from "../types/bytes.ts";
-export { badRequest, isServerOutageError, rejected } from "../types/errors.ts";
 export type { LogIndex, NodeId } from "../types/ids.ts";
-export { withoutEmpty } from "../types/json.ts";
+export { compareAsUtf8 } from "../values/bytes.ts";
+export { withoutEmpty } from "../values/json.ts";
 export { WarningGroup } from "../warnings/group.ts";
 export { autoEncryptDenied, autoEncryptFailing } from "../warnings/network.ts";
 
 // The audit log.
 
-export { type AuditDetails, type AuditTarget, shortId } from "../types/audit.ts";
-export { errorCodeOf } from "../types/errors.ts";
+export { errorCodeOf } from "../errors/errors.ts";
+export type { AuditTarget } from "../types/audit.ts";
+export { type AuditDetails, shortId } from "../values/audit.ts";

@@ -22,8 +22,8 @@ import type { ClientContext, Rpc, ServerContext } from "../plugin/rpc.ts";
 import type { RpcMethod } from "../plugin/server.ts";
 import type { Logger, Runtime, Storage } from "../ports/mod.ts";
 import type { AgentTls } from "../tls/tls.ts";
-import type { Bytes } from "../types/bytes.ts";
 import type { StringMap } from "../types/json.ts";
+import type { Bytes } from "../values/bytes.ts";
 import type { WarningSink } from "../warnings/warnings.ts";
 import type { MembersOptions } from "./members/members.ts";
 

@@ -5,9 +5,9 @@
 import { unknownTokenError } from "../acl/denial.ts";
 import type { AgentTokensApi } from "../api/acl.ts";
 import type { AclConfig, AgentTokenKind } from "../config/acl.ts";
+import { AgentError } from "../errors/errors.ts";
 import type { FileStore, Logger } from "../ports/mod.ts";
-import { type Bytes, text, utf8 } from "../types/bytes.ts";
-import { AgentError } from "../types/errors.ts";
+import { type Bytes, text, utf8 } from "../values/bytes.ts";
 import { isRecoveryToken } from "./acl/acl.ts";
 
 export interface AgentTokensOptions {

@@ -1,6 +1,7 @@
 /** Saving the whole state to a file for operators, and restoring it. */
-import type { ByteContent, Bytes } from "../types/bytes.ts";
+
 import type { Cancel } from "../types/cancel.ts";
+import type { ByteContent, Bytes } from "../values/bytes.ts";
 import type { ReadMeta } from "./store.ts";
 
 /** The file is an archive (core/archive/format.ts), compressed with gzip. */

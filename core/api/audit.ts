@@ -2,8 +2,9 @@
 
 import { type Command, type CommandResult, isReadOnly, type KvOp, type TxnOp } from "../catalog/model/commands.ts";
 import type { IntentionEnds } from "../connect/intentions.ts";
-import { type AuditDetails, type AuditTarget, shortId } from "../types/audit.ts";
-import { unreachable } from "../types/errors.ts";
+import { unreachable } from "../errors/errors.ts";
+import type { AuditTarget } from "../types/audit.ts";
+import { type AuditDetails, shortId } from "../values/audit.ts";
 import type { WriteOptions } from "./store.ts";
 
 /** Adds the targets and the outcome of a command to `options.audit`. Settles as `written` does. */

@@ -18,13 +18,13 @@ import {
 } from "../catalog/model/changes.ts";
 import type { QueryOf, ResultItemOf } from "../catalog/model/queries.ts";
 import { sizeOf } from "../catalog/model/size.ts";
+import { AgentError, type ErrorCode, isServerOutageError } from "../errors/errors.ts";
 import { Backoff } from "../limits/backoff.ts";
 import { finish, type Steps } from "../limits/steps.ts";
 import { Turns } from "../limits/turns.ts";
 import { type Clock, pause } from "../ports/clock.ts";
 import { abortWith, CancelSource } from "../time/cancel-source.ts";
 import type { Cancel } from "../types/cancel.ts";
-import { AgentError, type ErrorCode, isServerOutageError } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { readCacheKey } from "./read-key.ts";
 import type { CachedResult, ReadOptions, SharedRead, StoreApi } from "./store.ts";

@@ -1,10 +1,10 @@
 /** The token and the certificates for an agent's API, for commands and the JavaScript client. */
 import { findBlock, splitCertificates } from "../codec/pem.ts";
+import { messageOf } from "../errors/errors.ts";
 import { parseBool } from "../go/numbers.ts";
 import type { Host } from "../ports/host.ts";
 import type { Tls, TlsOptions } from "../ports/streams.ts";
-import { fileText, toBase64, utf8 } from "../types/bytes.ts";
-import { messageOf } from "../types/errors.ts";
+import { fileText, toBase64, utf8 } from "../values/bytes.ts";
 
 export interface SettingSource {
   readonly host: Pick<Host, "readFile" | "readDirectory" | "stat">;

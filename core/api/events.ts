@@ -1,5 +1,5 @@
 /** User events: small messages to every agent of a datacenter. */
-import type { Bytes } from "../types/bytes.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 /**
  * A user event before it is fired. The filters are regular expressions in Go's syntax, and an empty

@@ -2,9 +2,9 @@
 import type { ConnectCommandOf } from "../catalog/model/connect-records.ts";
 import { validateLookupId } from "../catalog/model/uuid.ts";
 import { buildIntentionWithId, buildIntentionWithoutId, type IntentionDraft } from "../connect/intention-rules.ts";
+import { type AgentError, rejected } from "../errors/errors.ts";
 import { goQuote } from "../go/text.ts";
 import type { Clock, Crypto } from "../ports/mod.ts";
-import { type AgentError, rejected } from "../types/errors.ts";
 
 /** The sources of IDs and times. */
 export interface IdAndTimeSource {

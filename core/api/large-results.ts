@@ -12,8 +12,8 @@ import { Turns } from "../limits/turns.ts";
 import { heldResponseBytesMax } from "../limits/work-limits.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Transfer } from "../time/transfer.ts";
-import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
+import type { Bytes } from "../values/bytes.ts";
 import type { CachedResult, SharedRead, StoreApi, StreamOptions } from "./store.ts";
 
 /** The rendered result of a shared read, if it is a list that may be large. */

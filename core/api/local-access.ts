@@ -8,7 +8,7 @@ import type { Permission } from "../acl/authorizer.ts";
 import { permissionsForService } from "../acl/operations.ts";
 import { maintenanceTargetOf } from "../catalog/model/check-ids.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../config/definitions/definitions.ts";
-import { hasErrorCode } from "../types/errors.ts";
+import { hasErrorCode } from "../errors/errors.ts";
 import { sameName } from "../values/names.ts";
 import type { AgentApi } from "./agent.ts";
 import { type PermissionGuard, unknownIdError } from "./local.ts";

@@ -1,8 +1,8 @@
 /** The services and checks that were registered with this agent. */
 import type { CheckFields, ServiceFields } from "../catalog/model/records.ts";
 import type { CheckDefinition, ServiceDefinition } from "../config/definitions/definitions.ts";
+import { AgentError } from "../errors/errors.ts";
 import { goQuote } from "../go/text.ts";
-import { AgentError } from "../types/errors.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { AgentTokensApi } from "./acl.ts";
 

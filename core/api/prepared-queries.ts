@@ -16,10 +16,10 @@ import type { QueryOf, QueryResults } from "../catalog/model/queries.ts";
 import type { CheckServiceNode } from "../catalog/model/records.ts";
 import { validateLookupId } from "../catalog/model/uuid.ts";
 import { validateMetadata } from "../catalog/model/validate-service.ts";
+import { AgentError, rejected } from "../errors/errors.ts";
 import { parseDuration } from "../go/duration.ts";
 import { preparedQueryJsonLengthMax, preparedQueryNameLengthMax, queryRegexpLengthMax } from "../limits/work-limits.ts";
 import { type Crypto, uuid } from "../ports/mod.ts";
-import { AgentError, rejected } from "../types/errors.ts";
 import type { ReadMeta, ReadOptions, StoreApi, WriteOptions } from "./store.ts";
 
 export interface QueryExecutor {

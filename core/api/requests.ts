@@ -1,7 +1,8 @@
 /** How the HTTP API and the server port report their requests to core/agent/requests. */
 import type { Address } from "../ports/net.ts";
-import type { AuditDetails, AuditEvent, AuditToken } from "../types/audit.ts";
+import type { AuditEvent, AuditToken } from "../types/audit.ts";
 import type { Millis } from "../types/ids.ts";
+import type { AuditDetails } from "../values/audit.ts";
 
 /**
  * Call `count` for every request, and `report` only if `needsReport` is true. So an ordinary read

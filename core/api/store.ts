@@ -10,10 +10,10 @@ import type {
   ResultItemOf,
   StreamedEvaluation,
 } from "../catalog/model/queries.ts";
-import type { AuditDetails } from "../types/audit.ts";
-import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
+import type { AuditDetails } from "../values/audit.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 export type Consistency = "default" | "consistent" | "stale";
 

@@ -1,7 +1,7 @@
 /** The counts of several datacenters, for /v1/operator/usage and Operator.Usage. */
 import type { QueryResults } from "../catalog/model/queries.ts";
+import { messageOf } from "../errors/errors.ts";
 import type { Logger } from "../ports/telemetry.ts";
-import { messageOf } from "../types/errors.ts";
 import type { ReadOptions, StoreApi } from "./store.ts";
 
 /** As in Consul, a datacenter that fails, or that denies the token, is logged and left out. */

@@ -9,7 +9,7 @@ import { formatColonHex } from "../connect/connect.ts";
 import { caRootToStruct, decodeCaConfiguration, decodeRoot } from "../endpoints/connect-ca.ts";
 import { encodeMap, encodeTime, timeField } from "../endpoints/wire/values.ts";
 import type { Crypto } from "../ports/crypto.ts";
-import { toHex, utf8 } from "../types/bytes.ts";
+import { toHex, utf8 } from "../values/bytes.ts";
 import { type ConsulRecord, encodeFreeFormConfig, recordType, restoreFreeFormConfig } from "./consul-records.ts";
 
 const recordsMax = 1024;

@@ -15,9 +15,10 @@ import { Fields } from "../codec/fields.ts";
 import { type Encodable, Malformed } from "../codec/msgpack.ts";
 import { findNonDefaultTenancyField } from "../endpoints/wire/records.ts";
 import { jsonObjectToMsgpackMap, type Struct } from "../endpoints/wire/values.ts";
+import { rejected } from "../errors/errors.ts";
 import { goQuote } from "../go/text.ts";
-import { rejected } from "../types/errors.ts";
-import { isObject, type Json, type JsonObject } from "../types/json.ts";
+import type { Json, JsonObject } from "../types/json.ts";
+import { isObject } from "../values/json.ts";
 import { deepEqual } from "../values/same.ts";
 
 export type ConsulRecord = readonly [type: number, value: Encodable];

@@ -9,11 +9,11 @@
  * its platform offers. This file handles the bytes inside, and reports errors with Consul's texts.
  */
 import { splitIntoChunks } from "../codec/byte-transform.ts";
+import { AgentError, messageOf, rejected } from "../errors/errors.ts";
 import type { Compression } from "../ports/compression.ts";
 import type { Crypto } from "../ports/crypto.ts";
-import { type ByteContent, type Bytes, concat, emptyBytes, equalBytes, fromHex, text, toHex, utf8 } from "../types/bytes.ts";
-import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { JsonObject } from "../types/json.ts";
+import { type ByteContent, type Bytes, concat, emptyBytes, equalBytes, fromHex, text, toHex, utf8 } from "../values/bytes.ts";
 import { type TarEntry, TarError, TarReader, tarEnd, tarHeader, tarPadding } from "./tar.ts";
 
 /** The largest compressed archive file. The server that restores it holds it in memory. */

@@ -29,12 +29,12 @@ import {
   decodeSession,
 } from "../endpoints/wire/records.ts";
 import { decodeStructList, optionalStructField, strictUtf8Field, structsField } from "../endpoints/wire/values.ts";
+import { AgentError, rejected } from "../errors/errors.ts";
 import { goQuote } from "../go/text.ts";
 import { escapePath } from "../go/url.ts";
 import type { Crypto } from "../ports/crypto.ts";
-import { type Bytes, emptyBytes, strictText, text } from "../types/bytes.ts";
-import { AgentError, rejected } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
+import { type Bytes, emptyBytes, strictText, text } from "../values/bytes.ts";
 import { ConsulCaReader } from "./consul-ca.ts";
 import { translateConfigEntry, translateIntention } from "./consul-entries.ts";
 import {

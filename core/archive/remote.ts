@@ -4,13 +4,13 @@
  */
 import type { RestoreOptions, SavedSnapshot, SaveOptions, SnapshotApi } from "../api/archive.ts";
 import { passVerified } from "../codec/pipe.ts";
+import { AgentError, messageOf } from "../errors/errors.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Compression } from "../ports/compression.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import { withTransferLimits } from "../time/transfer.ts";
-import type { ByteContent, Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
+import type { ByteContent, Bytes } from "../values/bytes.ts";
 import { decompressArchive } from "./format.ts";
 import { fetchSnapshot, pushSnapshot } from "./stream.ts";
 

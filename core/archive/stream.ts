@@ -13,15 +13,15 @@ import { Fields } from "../codec/fields.ts";
 import { encode } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
 import { decodeQueryMeta, encodeQueryMeta } from "../endpoints/wire/query-options.ts";
+import { AgentError, messageOf, rejected } from "../errors/errors.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import { errorFromText } from "../rpc/client.ts";
 import { firstByte } from "../rpc/first-byte.ts";
 import type { RpcObserver } from "../rpc/server.ts";
 import { transferStallMax } from "../time/transfer.ts";
-import { type ByteContent, type Bytes, concat } from "../types/bytes.ts";
-import { AgentError, messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import { type ByteContent, type Bytes, concat } from "../values/bytes.ts";
 import { limitArchiveSize } from "./format.ts";
 
 const operation = { save: 0, restore: 1 } as const;

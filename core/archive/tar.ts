@@ -8,8 +8,9 @@
  * the end must be zero. So it notices every changed byte outside the content of files, and the
  * hashes in SHA256SUMS cover that content. Error texts are Go's.
  */
-import { type Bytes, exceedsUtf8Length, text, utf8 } from "../types/bytes.ts";
-import { AgentError } from "../types/errors.ts";
+
+import { AgentError } from "../errors/errors.ts";
+import { type Bytes, exceedsUtf8Length, text, utf8 } from "../values/bytes.ts";
 
 const blockBytes = 512;
 const nameBytes = 100;

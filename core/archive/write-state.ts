@@ -21,9 +21,9 @@ import {
 } from "../endpoints/wire/records.ts";
 import type { Struct } from "../endpoints/wire/values.ts";
 import type { Crypto } from "../ports/crypto.ts";
-import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex } from "../types/ids.ts";
-import { isZeroValue } from "../types/json.ts";
+import type { Bytes } from "../values/bytes.ts";
+import { isZeroValue } from "../values/json.ts";
 import { encodeCaRecords } from "./consul-ca.ts";
 import { encodeEntriesAndIntentions } from "./consul-entries.ts";
 import {

@@ -31,8 +31,8 @@
  * Tests: tests/core/catalog, tests/cases/catalog.
  */
 
+import { AgentError, assert } from "../errors/errors.ts";
 import { writeTxnTreesMax } from "../limits/work-limits.ts";
-import { AgentError, assert } from "../types/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { applyAcl } from "./apply/acl.ts";
 import { setAutopilot } from "./apply/autopilot.ts";

@@ -3,7 +3,7 @@
  * a record by itself. prepared-queries.ts, config-entries.ts, intentions.ts and connect-ca.ts in
  * apply/ check that it fits the others.
  */
-import { unreachable } from "../types/errors.ts";
+import { unreachable } from "../errors/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { deleteConfigEntry, putConfigEntry } from "./apply/config-entries.ts";
 import { createCa, replaceCa } from "./apply/connect-ca.ts";

@@ -1,4 +1,4 @@
-import type { Bytes } from "../types/bytes.ts";
+import type { Bytes } from "../values/bytes.ts";
 import { Malformed } from "./msgpack.ts";
 import type { ByteSource } from "./value-stream.ts";
 

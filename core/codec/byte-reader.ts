@@ -1,5 +1,5 @@
-import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
-import { AgentError } from "../types/errors.ts";
+import { AgentError } from "../errors/errors.ts";
+import { type Bytes, concat, emptyBytes } from "../values/bytes.ts";
 import type { ByteSource } from "./value-stream.ts";
 
 /**

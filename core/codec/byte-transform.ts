@@ -3,7 +3,7 @@
  * compression. The caller creates the transform, because core uses no class of a platform. The
  * interface below is all that core needs of it.
  */
-import { type ByteContent, type Bytes, piecesOf } from "../types/bytes.ts";
+import { type ByteContent, type Bytes, piecesOf } from "../values/bytes.ts";
 
 export interface ByteTransform {
   readonly writable: {

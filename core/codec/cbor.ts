@@ -12,8 +12,8 @@
  * Encoded values pass the same check, so that nothing is written which could not be read again.
  */
 import { addExtension, Encoder } from "cbor-x/encode";
-import { type Bytes, concat, utf8 } from "../types/bytes.ts";
-import { AgentError, badRequest } from "../types/errors.ts";
+import { AgentError, badRequest } from "../errors/errors.ts";
+import { type Bytes, concat, utf8 } from "../values/bytes.ts";
 
 /** How deep arrays and maps may nest. */
 export const depthMax = 72;

@@ -1,5 +1,5 @@
 /** Checksums that are part of a format on the wire or on disk. */
-import type { Bytes } from "../types/bytes.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 const polynomial = 0xedb88320;
 

@@ -2,8 +2,8 @@
  * Reads a decoded map as Go reads one into a struct: missing and nil fields count as zero, and
  * unknown fields are ignored.
  */
-import type { Bytes } from "../types/bytes.ts";
-import { isUint64 } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
+import { isUint64 } from "../values/ids.ts";
 import { decodeShortText, isMap, LazyDecodedMap, Malformed, type TextOrValue, type Value, type ValueMap } from "./msgpack.ts";
 
 const nothing: ValueMap = new Map();

@@ -2,7 +2,7 @@
  * HPACK (RFC 7541): how HTTP/2 writes headers. The receiver decides about the dynamic table, and
  * ours allows none. So the static table and the Huffman code are all that is needed.
  */
-import { type Bytes, concat, text, utf8 } from "../types/bytes.ts";
+import { type Bytes, concat, text, utf8 } from "../values/bytes.ts";
 import { Malformed } from "./msgpack.ts";
 
 export type Header = readonly [name: string, value: string];

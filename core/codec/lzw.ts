@@ -8,7 +8,7 @@
  */
 
 import { finish, type Steps } from "../limits/steps.ts";
-import type { Bytes } from "../types/bytes.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 const clearCode = 256;
 const endCode = 257;

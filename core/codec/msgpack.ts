@@ -12,7 +12,7 @@
  */
 
 import type { Steps } from "../limits/steps.ts";
-import { type Bytes, concat, emptyBytes, textKeepingBom, utf8 } from "../types/bytes.ts";
+import { type Bytes, concat, emptyBytes, textKeepingBom, utf8 } from "../values/bytes.ts";
 
 /**
  * The result of `decode`. Strings are returned as bytes, because only the reader of a field knows

@@ -1,5 +1,5 @@
-import type { Bytes } from "../types/bytes.ts";
-import { cancelledError } from "../types/cancel.ts";
+import { cancelledError } from "../errors/cancellation.ts";
+import type { Bytes } from "../values/bytes.ts";
 import type { ByteSource } from "./value-stream.ts";
 
 /**

@@ -9,8 +9,9 @@
  * after them, in the same language as the variable TZ. The runtimes cannot read either: they know a
  * zone by its name only, and where /etc/localtime is a copy, as in many containers, they use UTC.
  */
-import { type Bytes, text } from "../types/bytes.ts";
+
 import type { EpochMillis } from "../types/ids.ts";
+import { type Bytes, text } from "../values/bytes.ts";
 import { calendarDate, dayNumber } from "../values/calendar.ts";
 import type { LocalOffset, TimeZone } from "../values/time-zone.ts";
 

@@ -1,6 +1,7 @@
 /** Reads bytes and MessagePack values from a connection while they arrive. */
-import { type Bytes, emptyBytes } from "../types/bytes.ts";
-import { assert } from "../types/errors.ts";
+
+import { assert } from "../errors/errors.ts";
+import { type Bytes, emptyBytes } from "../values/bytes.ts";
 import { type DecodeLimits, decode, decodeAll, decodeKeyValuePairs, Encoded, Malformed, type Value } from "./msgpack.ts";
 
 /** The reading half of a connection. `read` returns the next bytes, or undefined at the end. */

@@ -1,5 +1,5 @@
 /** Applies the rules of core/values/rules.ts to the arguments of an embedded agent. */
-import { AgentError } from "../types/errors.ts";
+import { AgentError } from "../errors/errors.ts";
 import { createArgumentParser } from "../values/rules.ts";
 
 export const { parseArgument } = createArgumentParser((message) => new AgentError("bad-request", { message }));

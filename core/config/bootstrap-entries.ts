@@ -3,7 +3,7 @@ import type { ConfigEntry } from "../connect/config-entries.ts";
 import { decodeEntry, readRawEntryKind } from "../connect/entry-decode.ts";
 import { normalizeAndValidateEntry } from "../connect/entry-rules.ts";
 import { unsupportedEntryKinds } from "../connect/entry-schema.ts";
-import { messageOf } from "../types/errors.ts";
+import { messageOf } from "../errors/errors.ts";
 import type { Json } from "../types/json.ts";
 import { configError } from "./schema/values.ts";
 

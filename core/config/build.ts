@@ -6,11 +6,11 @@
  * agent (no bind address, impossible port ranges) is reported alone and at once, as Consul does.
  */
 
+import { messageOf } from "../errors/errors.ts";
 import { parseIp, parseNetwork } from "../go/ip.ts";
 import { formatMultiError, goQuote } from "../go/text.ts";
 import type { HclObject } from "../hcl/hcl.ts";
 import type { GossipConfig } from "../swim/config.ts";
-import { messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { consulVersion } from "../version.ts";
 import { buildAclConfig } from "./acl.ts";

@@ -1,7 +1,7 @@
 /** The block `connect`. */
 import { validateUuid } from "../catalog/model/uuid.ts";
 import { type AgentCaConfig, initialCaConfiguration, validateCaConfiguration } from "../connect/ca-settings.ts";
-import { AgentError } from "../types/errors.ts";
+import { AgentError } from "../errors/errors.ts";
 import type { JsonObject } from "../types/json.ts";
 import type { Values } from "./schema/values.ts";
 

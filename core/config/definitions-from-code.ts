@@ -3,8 +3,9 @@
  * because no compiler checks a caller in JavaScript.
  */
 
-import { AgentError } from "../types/errors.ts";
-import { isObject, type Json } from "../types/json.ts";
+import { AgentError } from "../errors/errors.ts";
+import type { Json } from "../types/json.ts";
+import { isObject } from "../values/json.ts";
 import { type Duration, type InBothCases, json, port } from "../values/rules.ts";
 import { parseArgument } from "./arguments.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";

@@ -14,13 +14,13 @@
  * tests/cases/config test all this; their expected results were recorded from Consul itself.
  */
 
+import { AgentError, messageOf } from "../errors/errors.ts";
 import { parseLiteralJson } from "../go/json.ts";
 import { any, decodeAs, map } from "../go/json-decode.ts";
 import { formatMultiError } from "../go/text.ts";
 import { type HclObject, parseHcl, sourceCharactersMax } from "../hcl/hcl.ts";
 import type { Host } from "../ports/host.ts";
-import { type Bytes, fileText, strictText } from "../types/bytes.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
+import { type Bytes, fileText, strictText } from "../values/bytes.ts";
 import { expandEmbeddedAddress } from "./addresses/addresses.ts";
 import { buildConfig } from "./build.ts";
 import type { AgentConfig } from "./config.ts";

@@ -1,7 +1,8 @@
 /** The key `plugins`: modules to load, each with its own section. Core imports none of them. */
+
+import { AgentError } from "../errors/errors.ts";
 import { type HclObject, type HclValue, unwrapBlocks } from "../hcl/hcl.ts";
-import { AgentError } from "../types/errors.ts";
-import { isObject } from "../types/json.ts";
+import { isObject } from "../values/json.ts";
 
 /** The block of one plugin below the key `plugins`. */
 export interface PluginSettings {

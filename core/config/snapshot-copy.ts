@@ -3,7 +3,7 @@
  * it. Only a restore changes its state. It has no gossip and no server port, so that the agents of
  * that cluster cannot take it for one of their servers.
  */
-import { AgentError } from "../types/errors.ts";
+import { AgentError } from "../errors/errors.ts";
 import type { AgentConfig } from "./config.ts";
 
 /** Throws `permission-denied` in a copy. */

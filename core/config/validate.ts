@@ -4,12 +4,12 @@
  */
 
 import { validateMetadata } from "../catalog/model/validate-service.ts";
+import { AgentError, messageOf } from "../errors/errors.ts";
 import { goQuote } from "../go/text.ts";
 import { descriptorsForClient, descriptorsRemedy } from "../limits/descriptors.ts";
 import type { Host } from "../ports/host.ts";
 import { commandBytesMax } from "../raft/pieces.ts";
-import { fromBase64 } from "../types/bytes.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
+import { fromBase64 } from "../values/bytes.ts";
 import { isPrimaryDatacenter } from "./acl.ts";
 import { formatListen } from "./addresses/addresses.ts";
 import type { AgentConfig, ListenAddress } from "./config.ts";

@@ -1,11 +1,13 @@
 /** The configuration of the servers' CA: as an operator gives it, and as it takes effect. */
+
+import { messageOf, rejected } from "../errors/errors.ts";
 import { formatDuration, parseDuration } from "../go/duration.ts";
 import { goQuote } from "../go/text.ts";
 import { freeFormDepthMax } from "../limits/work-limits.ts";
 import type { KeyKind } from "../ports/certificates.ts";
-import { messageOf, rejected } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
-import { isDeeperThan, type Json, type JsonObject, type StringMap } from "../types/json.ts";
+import type { Json, JsonObject, StringMap } from "../types/json.ts";
+import { isDeeperThan } from "../values/json.ts";
 
 export interface CaConfiguration {
   readonly provider: string;

@@ -7,10 +7,11 @@
  * entry-schema.ts has the fields as data, and service-config.ts the effect of defaults on a proxy.
  * discovery-chain.ts and gateways.ts have the routes and links that follow from entries.
  */
+
+import { rejected } from "../errors/errors.ts";
 import { formatHash, hashString } from "../go/hash-structure.ts";
 import { jsonWithSortedKeys } from "../go/json-write.ts";
 import { goQuote } from "../go/text.ts";
-import { rejected } from "../types/errors.ts";
 import type { JsonObject, StringMap } from "../types/json.ts";
 
 type Optional<Fields> = Readonly<Partial<Fields>>;

@@ -1,10 +1,11 @@
 /** Makes the chain of a service (discovery-chain.ts) from config entries. */
+
+import { type AgentError, rejected } from "../errors/errors.ts";
 import { parseDuration } from "../go/duration.ts";
 import { formatHash, hashInt, hashMap, hashString } from "../go/hash-structure.ts";
 import { goQuote } from "../go/text.ts";
 import { chainStepsMax, splitterDepthMax } from "../limits/work-limits.ts";
-import { type AgentError, rejected } from "../types/errors.ts";
-import { isZeroValue, withoutEmpty } from "../types/json.ts";
+import { isZeroValue, withoutEmpty } from "../values/json.ts";
 import type { ConfigEntry, HeaderModifiers, ResolverTarget, Route, Split } from "./config-entries.ts";
 import {
   type ChainNode,

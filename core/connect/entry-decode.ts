@@ -2,13 +2,15 @@
  * Brings JSON, or parsed HCL, into the stored form of a config entry. It is as lenient as Consul:
  * keys may be in any case or in snake_case, "80" is a number, and one value is a list.
  */
+
+import { AgentError, badRequest } from "../errors/errors.ts";
 import { formatDuration, parseDuration } from "../go/duration.ts";
 import { parseBool, parseFloat64, parseInt64 } from "../go/numbers.ts";
 import { formatMultiError, goQuote, setOwnProperty, toWellFormed } from "../go/text.ts";
 import { freeFormDepthMax } from "../limits/work-limits.ts";
 import { type Shape, type StructShape, zeroOf } from "../schema/schema.ts";
-import { AgentError, badRequest } from "../types/errors.ts";
-import { isObject, isZeroValue, type Json, type JsonObject } from "../types/json.ts";
+import type { Json, JsonObject } from "../types/json.ts";
+import { isObject, isZeroValue } from "../values/json.ts";
 import { deepEqual } from "../values/same.ts";
 import type { ConfigEntry, EntryKind } from "./config-entries.ts";
 import { entryShapes, isEntryKind, unsupportedEntryKinds } from "./entry-schema.ts";

@@ -1,11 +1,12 @@
 /** Config entries and their parts as Consul's HTTP API shows them. */
+
+import { assert } from "../errors/errors.ts";
 import { parseDuration } from "../go/duration.ts";
 import { jsonArray, jsonBase64, jsonMap, jsonWithSortedKeys } from "../go/json-write.ts";
 import { type Shape, zeroOf } from "../schema/schema.ts";
-import { utf8 } from "../types/bytes.ts";
-import { assert } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Json, JsonObject } from "../types/json.ts";
+import { utf8 } from "../values/bytes.ts";
 import { formatLocalTimestamp, utc } from "../values/time-zone.ts";
 
 /** `value` is in the stored form. */

@@ -2,12 +2,14 @@
  * The rules that a config entry must keep by itself. Each kind yields its faults, and only the
  * first one is reported. The rules of single fields are part of the shapes in entry-schema.ts.
  */
+
+import { rejected } from "../errors/errors.ts";
 import { formatMultiError, goQuote } from "../go/text.ts";
 import { intentionsBytesMax, intentionsPerDestinationMax } from "../limits/work-limits.ts";
 import type { Shape } from "../schema/schema.ts";
-import { exceedsUtf8Length, fromBase64 } from "../types/bytes.ts";
-import { rejected } from "../types/errors.ts";
-import { isZeroValue, type Json, type JsonObject, type StringMap, withoutEmpty } from "../types/json.ts";
+import type { Json, JsonObject, StringMap } from "../types/json.ts";
+import { exceedsUtf8Length, fromBase64 } from "../values/bytes.ts";
+import { isZeroValue, withoutEmpty } from "../values/json.ts";
 import { foldCase } from "../values/names.ts";
 import {
   type ConfigEntry,

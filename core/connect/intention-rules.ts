@@ -1,11 +1,13 @@
 /** Checks an intention that a user wrote, and brings it into the stored form. */
+
+import { rejected } from "../errors/errors.ts";
 import { jsonWithSortedKeys } from "../go/json-write.ts";
 import { formatMultiError } from "../go/text.ts";
 import { type Crypto, uuid } from "../ports/crypto.ts";
-import { exceedsUtf8Length, toBase64, utf8 } from "../types/bytes.ts";
-import { rejected } from "../types/errors.ts";
 import type { EpochMillis } from "../types/ids.ts";
-import { type Json, withoutEmpty } from "../types/json.ts";
+import type { Json } from "../types/json.ts";
+import { exceedsUtf8Length, toBase64, utf8 } from "../values/bytes.ts";
+import { withoutEmpty } from "../values/json.ts";
 import { normalizeAndValidateEntry, validateEntryMeta } from "./entry-rules.ts";
 import type { Intention, IntentionEnd } from "./intentions.ts";
 import { type IntentionsEntry, intentionsFromEntry, intentionsKind } from "./service-intentions.ts";

@@ -1,9 +1,9 @@
 /** An intention allows or denies connections from one service to another. */
 import { hashString } from "../go/hash-structure.ts";
 import { jsonWithSortedKeys } from "../go/json-write.ts";
-import { compareAsUtf8, toBase64, toHex } from "../types/bytes.ts";
 import type { EpochMillis } from "../types/ids.ts";
 import type { Json, StringMap } from "../types/json.ts";
+import { compareAsUtf8, toBase64, toHex } from "../values/bytes.ts";
 import { sameName } from "../values/names.ts";
 import { deepEqual } from "../values/same.ts";
 import type { IntentionPermission, JwtRequirement, RemoteSourceFields } from "./config-entries.ts";

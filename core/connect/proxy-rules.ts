@@ -4,7 +4,8 @@
  */
 import { goQuote } from "../go/text.ts";
 import { freeFormDepthMax } from "../limits/work-limits.ts";
-import { isDeeperThan, isObject, type JsonObject } from "../types/json.ts";
+import type { JsonObject } from "../types/json.ts";
+import { isDeeperThan, isObject } from "../values/json.ts";
 
 /** A definition at an agent, or a service for the catalog. */
 interface Service {

@@ -5,7 +5,8 @@
  */
 
 import { type Shape, zeroOf } from "../schema/schema.ts";
-import { isObject, isZeroValue, type Json, type JsonObject, withoutEmpty } from "../types/json.ts";
+import type { Json, JsonObject } from "../types/json.ts";
+import { isObject, isZeroValue, withoutEmpty } from "../values/json.ts";
 import type { ConfigEntry, UpstreamDefaults } from "./config-entries.ts";
 import type { ConfigEntryLookup } from "./discovery-chain.ts";
 import { millisOf } from "./entry-json.ts";

@@ -3,7 +3,7 @@
  * stores a row for each source, and makes the entry when it is read.
  */
 import type { LogIndex } from "../types/ids.ts";
-import { withoutEmpty } from "../types/json.ts";
+import { withoutEmpty } from "../values/json.ts";
 import type { ConfigEntry, SourceIntention } from "./config-entries.ts";
 import {
   contentHash,

@@ -2,16 +2,17 @@
  * One question to one DNS server. Every request uses a new port and a random ID, so that someone
  * who cannot see the request cannot forge an answer.
  */
+
+import { AgentError } from "../errors/errors.ts";
 import { parseUnmappedIp, withoutZone } from "../go/ip.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import type { Datagrams } from "../ports/datagrams.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { Streams } from "../ports/streams.ts";
-import { type Bytes, equalBytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
-import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import { type Bytes, equalBytes } from "../values/bytes.ts";
 import { readFrame, writeFrame } from "./frames.ts";
 import { copyBytes, headerBytes, readUint16 } from "./packets.ts";
 

@@ -3,7 +3,7 @@
  * 4.2.2).
  */
 import type { ByteStream } from "../ports/streams.ts";
-import { type Bytes, concat } from "../types/bytes.ts";
+import { type Bytes, concat } from "../values/bytes.ts";
 import { allocateSendBuffer, readUint16 } from "./packets.ts";
 
 /** A stream together with the bytes that were read beyond the last message. */

@@ -8,13 +8,15 @@
  * stop everything else. Here, a name without an answer costs nobody else anything: lookups run
  * side by side, and if there are too many, the one that has waited longest gives up.
  */
+
+import { unlessCancelled } from "../errors/cancellation.ts";
+import { AgentError, messageOf } from "../errors/errors.ts";
 import { formatIp, parseIp, parseSocketIp, parseUnmappedIp, withoutZone } from "../go/ip.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { Host } from "../ports/host.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import { CancelSource } from "../time/cancel-source.ts";
-import { type Cancel, unlessCancelled } from "../types/cancel.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
+import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
 import { type DnsRuntimePorts, queryServer } from "./exchange.ts";
 import {

@@ -1,5 +1,5 @@
 /** DNS messages (RFC 1035, section 4), as far as servers and clients both need them. */
-import { type Bytes, utf8 } from "../types/bytes.ts";
+import { type Bytes, utf8 } from "../values/bytes.ts";
 
 export const headerBytes = 12;
 export const labelBytesMax = 63;

@@ -3,7 +3,7 @@
  * the message, however its names point at each other.
  */
 import { formatIp } from "../go/ip.ts";
-import { type Bytes, text } from "../types/bytes.ts";
+import { type Bytes, text } from "../values/bytes.ts";
 import { dnsRecordTypes, headerBytes, labelBytesMax, nameBytesMax, readUint16 } from "./packets.ts";
 
 /** A decoded DNS packet. Names are in lower case, without the dot at the end. */

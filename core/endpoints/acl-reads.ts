@@ -8,7 +8,7 @@ import {
 } from "../catalog/model/acl-records.ts";
 import type { QueryOf } from "../catalog/model/queries.ts";
 import { Fields } from "../codec/fields.ts";
-import { rejected } from "../types/errors.ts";
+import { rejected } from "../errors/errors.ts";
 import { type Call, readCall } from "./dispatch/method.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeAclRecord, encodeAclRecord, rpcNamesByAclTable } from "./wire/acl.ts";

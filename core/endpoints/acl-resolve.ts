@@ -4,7 +4,7 @@ import type { ReadOptions } from "../api/store.ts";
 import type { AclRecordByTable, PolicyOrRoleLink, TokenRecord, TokenWithRolesAndPolicies } from "../catalog/model/acl-records.ts";
 import { Fields } from "../codec/fields.ts";
 import type { Value } from "../codec/msgpack.ts";
-import { AgentError } from "../types/errors.ts";
+import { AgentError } from "../errors/errors.ts";
 import type { LogIndex } from "../types/ids.ts";
 import { aclBatchReadCall } from "./acl-reads.ts";
 import { type Call, readCall } from "./dispatch/method.ts";

@@ -7,8 +7,8 @@ import { idKey, idPrefixKey } from "../catalog/model/uuid.ts";
 import type { Fields } from "../codec/fields.ts";
 import { type Encodable, encodeListInSteps } from "../codec/msgpack.ts";
 import { catalogCheckType } from "../config/definitions/check-kind.ts";
-import { compareAsUtf8 } from "../types/bytes.ts";
-import { rejected } from "../types/errors.ts";
+import { rejected } from "../errors/errors.ts";
+import { compareAsUtf8 } from "../values/bytes.ts";
 import { sameName } from "../values/names.ts";
 import {
   type Call,

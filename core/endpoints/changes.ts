@@ -11,7 +11,7 @@ import type { CommandResult } from "../catalog/model/commands.ts";
 import type { KvRecord } from "../catalog/model/records.ts";
 import { withAuthor } from "../catalog/tables/authors.ts";
 import type { Fields } from "../codec/fields.ts";
-import { rejected } from "../types/errors.ts";
+import { rejected } from "../errors/errors.ts";
 import {
   type Call,
   doneResult,

@@ -16,11 +16,11 @@ import { type ConfigEntry, canonicalEntryName } from "../connect/config-entries.
 import { requireEntryKind } from "../connect/entry-decode.ts";
 import { normalizeAndValidateEntry } from "../connect/entry-rules.ts";
 import { entryKinds, isEntryKind, serviceConfigShape, unsupportedEntryKinds } from "../connect/entry-schema.ts";
+import { rejected } from "../errors/errors.ts";
 import { filterBudget } from "../limits/step-budget.ts";
 import { singleTurnRowsMax } from "../limits/work-limits.ts";
 import { packValues } from "../rpc/packed.ts";
 import type { RpcCall } from "../rpc/server.ts";
-import { rejected } from "../types/errors.ts";
 import {
   type Call,
   doneResult,

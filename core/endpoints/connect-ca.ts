@@ -5,7 +5,7 @@ import type { Indexed } from "../catalog/model/records.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { CaConfiguration } from "../connect/ca-settings.ts";
 import type { EpochMillis } from "../types/ids.ts";
-import { isObject } from "../types/json.ts";
+import { isObject } from "../values/json.ts";
 import type { ReadMethod } from "./dispatch/read-method.ts";
 import { encodeTime, msgpackValueToJson, stringMapField, structsField, timeField } from "./wire/values.ts";
 

@@ -5,8 +5,8 @@
  */
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type { CoordinateEntry } from "../catalog/model/queries.ts";
+import { messageOf } from "../errors/errors.ts";
 import type { Clock, Logger, Timer } from "../ports/mod.ts";
-import { messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 
 const period: Millis = 5000;

@@ -7,7 +7,7 @@ import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type { CoordinateEntry } from "../catalog/model/queries.ts";
 import type { Fields } from "../codec/fields.ts";
 import type { Encodable, Value } from "../codec/msgpack.ts";
-import { rejected } from "../types/errors.ts";
+import { rejected } from "../errors/errors.ts";
 import type { CoordinateBatch } from "./coordinate-batch.ts";
 import {
   type Call,

@@ -1,6 +1,6 @@
 /** DiscoveryChain.Get. */
 import { chainShape, type DiscoveryChain, overridesShape } from "../connect/discovery-chain.ts";
-import { rejected } from "../types/errors.ts";
+import { rejected } from "../errors/errors.ts";
 import type { ReadMethod } from "./dispatch/read-method.ts";
 import { decodeWithShape, encodeWithShape } from "./wire/config-entry.ts";
 

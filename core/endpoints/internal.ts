@@ -7,7 +7,7 @@ import type { NodeInfo } from "../catalog/model/records.ts";
 import type { Fields } from "../codec/fields.ts";
 import { encodeListInSteps } from "../codec/msgpack.ts";
 import type { Steps } from "../limits/steps.ts";
-import type { Bytes } from "../types/bytes.ts";
+import type { Bytes } from "../values/bytes.ts";
 import { type Call, type HandlerContext, type NamedHandler, readCall } from "./dispatch/method.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
 import { decodeFilter, encodeNearSource, encodeSelection } from "./dispatch/selection.ts";

@@ -1,6 +1,6 @@
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type { QueryKind } from "../catalog/model/queries.ts";
-import { AgentError } from "../types/errors.ts";
+import { AgentError } from "../errors/errors.ts";
 import { aclReadMethods } from "./acl-reads.ts";
 import { deregisterCall, nodeServices, nodes, registerCall, serviceInstances, services } from "./catalog.ts";
 import { changes, kvHistory, kvHistoryRules, setKvHistoryRuleCall } from "./changes.ts";

@@ -4,8 +4,8 @@
  */
 import type { ClusterApi, RaftPeer } from "../api/cluster.ts";
 import { Fields } from "../codec/fields.ts";
+import { rejected } from "../errors/errors.ts";
 import { goQuote } from "../go/text.ts";
-import { rejected } from "../types/errors.ts";
 import type { NodeId } from "../types/ids.ts";
 import { type Call, type NamedHandler, readCall, writeCall } from "./dispatch/method.ts";
 import { decodeQueryOptions } from "./wire/query-options.ts";

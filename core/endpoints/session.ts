@@ -2,9 +2,9 @@
 import type { CommandResult, NewSession } from "../catalog/model/commands.ts";
 import { validateSession } from "../catalog/model/validate-session.ts";
 import { Fields, textOf } from "../codec/fields.ts";
+import { rejected } from "../errors/errors.ts";
 import { type Crypto, uuid } from "../ports/crypto.ts";
 import type { RpcCall } from "../rpc/server.ts";
-import { rejected } from "../types/errors.ts";
 import {
   type Call,
   doneResult,

@@ -16,7 +16,7 @@ import {
 import type { KvRecord, LeaderTime } from "../catalog/model/records.ts";
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
-import { AgentError, rejected, unreachable } from "../types/errors.ts";
+import { AgentError, rejected, unreachable } from "../errors/errors.ts";
 import { type Call, type HandlerContext, type NamedHandler, writeCall, writeCommandForRpc } from "./dispatch/method.ts";
 import type { ReadMethod } from "./dispatch/read-method.ts";
 import {

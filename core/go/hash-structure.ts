@@ -3,8 +3,9 @@
  * the 64-bit FNV-1 of their bytes. Lists chain the hashes of their items; maps and structs combine
  * those of their entries by XOR, so that order does not count.
  */
-import { type Bytes, toHex, utf8 } from "../types/bytes.ts";
+
 import type { Json } from "../types/json.ts";
+import { type Bytes, toHex, utf8 } from "../values/bytes.ts";
 
 /** Eight bytes, the lowest first. */
 export type Hash = readonly number[];

@@ -8,7 +8,7 @@
  *            | "example.com" | "example.com:80" a domain with everything below it
  *            | ".example.com" | "*.example.com" only what is below it
  */
-import { type Bytes, equalBytes } from "../types/bytes.ts";
+import { type Bytes, equalBytes } from "../values/bytes.ts";
 import { type HttpUrl, parseHttpUrl } from "./http-url.ts";
 import { isLoopback, networkContains, parseNetwork, parseUnmappedIp } from "./ip.ts";
 

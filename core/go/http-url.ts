@@ -3,7 +3,7 @@
  * reasons: they refuse "http://[127.0.0.1]:8080/", which some clients of Consul register as a
  * check, and they rewrite paths with "//", "." and "..".
  */
-import { badRequest } from "../types/errors.ts";
+import { badRequest } from "../errors/errors.ts";
 import { parseIp, withoutZone } from "./ip.ts";
 import { percentEncode } from "./url.ts";
 

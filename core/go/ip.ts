@@ -4,7 +4,7 @@
  * An address is 4 bytes or 16. IPv4 inside IPv6 ("::ffff:10.0.0.1") has 16 of them: configuration
  * treats it as IPv6, DNS as IPv4, and each says so by the function it calls.
  */
-import type { Bytes } from "../types/bytes.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 /**
  * Go's `ParseIP`. Undefined for anything else, also with a zone ("fe80::1%eth0"). Leading zeros

@@ -7,7 +7,7 @@
  * those that were sent.
  */
 
-import { type Bytes, emptyBytes, fromBase64 } from "../types/bytes.ts";
+import { type Bytes, emptyBytes, fromBase64 } from "../values/bytes.ts";
 import { JsonError, type LiteralJson, NumberLiteral } from "./json.ts";
 import { goQuote, setOwnProperty } from "./text.ts";
 

@@ -4,8 +4,9 @@
  * to stringify them costs half the time of a large catalog reply.
  */
 
-import { type Bytes, compareBytes, toBase64, utf8 } from "../types/bytes.ts";
-import { type ExactJson, isObject, type StringMap } from "../types/json.ts";
+import type { ExactJson, StringMap } from "../types/json.ts";
+import { type Bytes, compareBytes, toBase64, utf8 } from "../values/bytes.ts";
+import { isObject } from "../values/json.ts";
 import { toWellFormed } from "./text.ts";
 
 const needsEscape = /["\\<>&\u0000-\u001f\u2028\u2029\ud800-\udfff]/;

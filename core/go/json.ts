@@ -4,10 +4,10 @@
  * explanations.
  */
 
+import { AgentError } from "../errors/errors.ts";
 import { type JsonLimits, jsonBodyLimits, smallObjectFieldsMax } from "../limits/work-limits.ts";
-import { type Bytes, text } from "../types/bytes.ts";
-import { AgentError } from "../types/errors.ts";
 import type { ExactJson, Json } from "../types/json.ts";
+import { type Bytes, text } from "../values/bytes.ts";
 import { stringEnd } from "./json-write.ts";
 import { goQuote, setOwnProperty, toWellFormed } from "./text.ts";
 

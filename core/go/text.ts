@@ -8,7 +8,7 @@
  *   duration.ts     time            regexp.ts                                  regexp
  *   ip.ts           net             url.ts · http-url.ts · http-proxy.ts       net/url, net/http
  */
-import { strictText, utf8 } from "../types/bytes.ts";
+import { strictText, utf8 } from "../values/bytes.ts";
 
 const escapes: Readonly<Record<string, string>> = {
   '"': '\\"',

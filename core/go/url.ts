@@ -1,5 +1,5 @@
 /** URLs as Go's net/url writes them. They are shown in errors, and servers may compare them. */
-import { utf8 } from "../types/bytes.ts";
+import { utf8 } from "../values/bytes.ts";
 
 /** Escapes each match of `unsafe`, which must have the flags `g` and `u`. */
 export function percentEncode(text: string, unsafe: RegExp): string {

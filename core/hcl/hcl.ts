@@ -17,11 +17,11 @@
  * tests/cases/config/files.txt test them.
  */
 
+import { badRequest, messageOf } from "../errors/errors.ts";
 import { parseJson } from "../go/json.ts";
 import { parseFloat64, parseInt64 } from "../go/numbers.ts";
 import { setOwnProperty } from "../go/text.ts";
 import { finish } from "../limits/steps.ts";
-import { badRequest, messageOf } from "../types/errors.ts";
 import { formatParseError, type HclItem, type HclNode, parseHclFile } from "./parser.ts";
 import type { HclPosition, HclToken } from "./scanner.ts";
 import { unquoteHcl } from "./strings.ts";

@@ -2,10 +2,11 @@
  * Reads JSON into the syntax tree of HCL. Unlike `parseJson` it keeps every value of a repeated
  * key, and accepts a comma before a closing bracket, as Consul does in the rules of a policy.
  */
+
+import { badRequest, messageOf } from "../errors/errors.ts";
 import { parseJson } from "../go/json.ts";
 import { rowsBetweenPauses, type Steps } from "../limits/steps.ts";
 import { repeatedBlockNamesLengthMax } from "../limits/work-limits.ts";
-import { badRequest, messageOf } from "../types/errors.ts";
 import { depthMax, formatParseError, type HclItem, type HclNode } from "./parser.ts";
 import type { HclPosition, HclToken } from "./scanner.ts";
 

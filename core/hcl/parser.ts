@@ -12,8 +12,8 @@
  * list.
  */
 
+import { badRequest } from "../errors/errors.ts";
 import { rowsBetweenPauses, type Steps } from "../limits/steps.ts";
-import { badRequest } from "../types/errors.ts";
 import { type HclPosition, HclScanner, type HclToken } from "./scanner.ts";
 
 export type HclNode =

@@ -12,7 +12,7 @@
  * A peer is verified once it has shown a certificate, the gossip key or a valid token. Addresses
  * prove nothing, because one attacker can have a whole network of them.
  */
-import type { Bytes } from "../types/bytes.ts";
+import type { Bytes } from "../values/bytes.ts";
 import { networksOf } from "./client-network.ts";
 
 /**

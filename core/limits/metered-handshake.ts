@@ -5,8 +5,8 @@
  * gets them.
  */
 import type { ByteStream } from "../ports/streams.ts";
-import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 import type { TimeBudgetCharge } from "./unauthenticated.ts";
 
 /** This holds a ClientHello and eight certificates with RSA keys of 4,096 bits. */

@@ -2,7 +2,7 @@
  * The errors of a server's `limits.request_limits`. RPC carries only the text of an error, so
  * Consul's agents and ours recognize these two by it.
  */
-import { AgentError } from "../types/errors.ts";
+import { AgentError } from "../errors/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { BackoffRange } from "./backoff.ts";
 

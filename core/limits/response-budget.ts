@@ -11,13 +11,14 @@
  * whatever its size. So all responses together take at most the budget plus one response.
  */
 
+import { cancelledError, unlessCancelled } from "../errors/cancellation.ts";
+import { AgentError, hasErrorCode } from "../errors/errors.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { MemorySizes } from "../ports/memory.ts";
 import type { Runtime } from "../ports/mod.ts";
 import type { Logger } from "../ports/telemetry.ts";
 import { withTimeout } from "../time/with-timeout.ts";
-import { type Cancel, cancelledError, unlessCancelled } from "../types/cancel.ts";
-import { AgentError, hasErrorCode } from "../types/errors.ts";
+import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
 import type { WarningSink } from "../warnings/warnings.ts";
 import { memoryRemedy, memoryShareBytes, unlimitedMemory } from "./memory-shares.ts";

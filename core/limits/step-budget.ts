@@ -2,7 +2,7 @@
  * Counts the steps of some work as it runs, and aborts it with an error when its budget is spent.
  * The limits are in work-limits.ts.
  */
-import { type AgentError, badRequest, rejected } from "../types/errors.ts";
+import { type AgentError, badRequest, rejected } from "../errors/errors.ts";
 import { eventFilterLimits, multiTurnFilterLimits, type StepLimits, singleTurnFilterLimits } from "./work-limits.ts";
 
 export class StepBudget {

@@ -8,8 +8,8 @@
  */
 
 import { type Clock, runSoon } from "../ports/clock.ts";
-import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 import { FairQueue } from "./fair-queue.ts";
 import type { Steps } from "./steps.ts";
 import { turnMax } from "./work-limits.ts";

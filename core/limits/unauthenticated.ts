@@ -10,8 +10,8 @@
  * A source is an IP address, or whatever else tells callers apart before they are authenticated.
  */
 
+import { AgentError } from "../errors/errors.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
-import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { descriptorsAssumed } from "./descriptors.ts";
 import { FairQueue } from "./fair-queue.ts";

@@ -6,10 +6,11 @@
  * Frames that are queued together leave as one write. The reader checks a frame's length before it
  * keeps any of it, and allocates nothing for bytes that have not arrived.
  */
+
+import { AgentError, badRequest } from "../errors/errors.ts";
 import { type Clock, runInMicrotask, runSoon } from "../ports/clock.ts";
 import type { ByteStream } from "../ports/streams.ts";
-import { type Bytes, concat, emptyBytes, readUint32, writeUint32 } from "../types/bytes.ts";
-import { AgentError, badRequest } from "../types/errors.ts";
+import { type Bytes, concat, emptyBytes, readUint32, writeUint32 } from "../values/bytes.ts";
 
 export const frameType = {
   /** The first frame in both directions. Its body is CBOR; see handshake.ts. */

@@ -7,10 +7,11 @@
  * version: servers ignore fields that they do not know.
  */
 import { encode, tryDecode } from "../codec/cbor.ts";
+import { AgentError, type ErrorCode, rejected } from "../errors/errors.ts";
 import type { ByteStream } from "../ports/streams.ts";
-import type { Bytes } from "../types/bytes.ts";
-import { AgentError, type ErrorCode, rejected } from "../types/errors.ts";
-import { asNonNegativeInteger, type LogIndex, type NodeId } from "../types/ids.ts";
+import type { LogIndex, NodeId } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
+import { asNonNegativeInteger } from "../values/ids.ts";
 import { encodeFrame, type FrameReader, frameType } from "./frames.ts";
 
 /** The first byte on the server port. core/rpc/first-byte.ts calls it `ownRaft`. */

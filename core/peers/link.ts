@@ -11,6 +11,8 @@
  * dials and dropped while it waits, because Raft sends them again. A request that was never sent
  * rejects with its own code, because only such a request may safely go to another server.
  */
+
+import { AgentError, badRequest, messageOf, rejected } from "../errors/errors.ts";
 import { backoffDelay } from "../limits/backoff.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
@@ -18,9 +20,8 @@ import { type Random, randomBetween } from "../ports/random.ts";
 import type { ByteStream, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
 import { CancelSource } from "../time/cancel-source.ts";
-import type { Bytes } from "../types/bytes.ts";
-import { AgentError, badRequest, messageOf, rejected } from "../types/errors.ts";
 import type { Millis, NodeId } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 import { encodeFrame, FrameReader, frameType, Outbox, splitRequestId } from "./frames.ts";
 import { decodeFailure, decodePong, exchangeHello, type Hello, type ServerSelfReport, sendQueueBytesMax } from "./handshake.ts";
 

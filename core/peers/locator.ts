@@ -15,10 +15,11 @@
  *   relay at the configuration's address moves to the server's own address, even without a claim.
  * - There, a voter must not have run at the same time as the process before it.
  */
+
+import { AgentError } from "../errors/errors.ts";
 import type { Timer } from "../ports/clock.ts";
 import { type Address, formatAddress, parseAddress } from "../ports/net.ts";
 import type { ByteStream } from "../ports/streams.ts";
-import { AgentError } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { FrameReader } from "./frames.ts";
 import { exchangeHello, type Hello, type ServerSelfReport } from "./handshake.ts";

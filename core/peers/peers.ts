@@ -17,14 +17,15 @@
  * the server named in the handshake. While the link to a server is open, no other process speaks
  * for it.
  */
+
+import { AgentError, badRequest, rejected, shuttingDown } from "../errors/errors.ts";
 import { type Clock, missedDeadlineCutoff, type Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { Random } from "../ports/random.ts";
 import type { ByteStream, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
-import type { Bytes } from "../types/bytes.ts";
-import { AgentError, badRequest, rejected, shuttingDown } from "../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 import { dataFormat } from "../version.ts";
 import { encodeFrame, FrameReader, frameType, Outbox, splitRequestId } from "./frames.ts";
 import {

@@ -1,7 +1,7 @@
 /** The interface of providers for auto-join. plugins/auto-join calls them, and has ours. */
 import type { AgentApi } from "../api/agent.ts";
+import { AgentError } from "../errors/errors.ts";
 import type { Logger, Runtime } from "../ports/mod.ts";
-import { AgentError } from "../types/errors.ts";
 import type { PluginLogger } from "./logger.ts";
 import type { ExtensionPoint } from "./plugin.ts";
 

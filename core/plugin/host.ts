@@ -9,8 +9,8 @@
 import type { AgentApi } from "../api/agent.ts";
 import type { PluginStatus } from "../api/plugins.ts";
 import type { ListenAddress } from "../config/config.ts";
+import { AgentError, messageOf } from "../errors/errors.ts";
 import { type Capability, formatAddress, type Logger, type Runtime } from "../ports/mod.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { pluginErrors, pluginFailed } from "../warnings/plugins.ts";
 import type { Hooks } from "./hooks.ts";

@@ -1,6 +1,6 @@
 import type { ListenAddress } from "../config/config.ts";
+import { hasErrorCode, messageOf } from "../errors/errors.ts";
 import type { Address, Logger } from "../ports/mod.ts";
-import { hasErrorCode, messageOf } from "../types/errors.ts";
 
 /**
  * Calls `listen` for ::1 if one of an interface's `bound` addresses is 0.0.0.0. Clients of

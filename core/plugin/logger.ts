@@ -1,6 +1,7 @@
 /** The logger of the stable plugin interface. */
+
+import { isError, messageOf } from "../errors/errors.ts";
 import type { Logger, LogLevel } from "../ports/telemetry.ts";
-import { isError, messageOf } from "../types/errors.ts";
 import { typeOf } from "../values/rules.ts";
 
 /** Values that are appended to a log message as `key=value`. */

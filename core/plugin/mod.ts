@@ -58,6 +58,7 @@ export type { Logger, MetricLabels, MetricListener } from "../ports/telemetry.ts
 
 // Time, cancellation and long work.
 
+export { cancelledError } from "../errors/cancellation.ts";
 export { Backoff, type BackoffRange, backoffDelay } from "../limits/backoff.ts";
 export { RateLimit } from "../limits/rate-limit.ts";
 export type { Steps } from "../limits/steps.ts";
@@ -66,7 +67,7 @@ export { pause } from "../ports/clock.ts";
 export { abortWith, CancelSource } from "../time/cancel-source.ts";
 export { mapConcurrently } from "../time/map-concurrently.ts";
 export { withTimeout } from "../time/with-timeout.ts";
-export { type Cancel, cancelledError } from "../types/cancel.ts";
+export type { Cancel } from "../types/cancel.ts";
 export type { EpochMillis, Millis } from "../types/ids.ts";
 
 // Addresses and DNS.
@@ -81,7 +82,7 @@ export { isSecureUrl } from "../values/secure-url.ts";
 
 // Errors.
 
-export { AgentError, type ErrorCode, hasErrorCode, messageOf, unreachable } from "../types/errors.ts";
+export { AgentError, type ErrorCode, hasErrorCode, messageOf, unreachable } from "../errors/errors.ts";
 
 // Warnings.
 
@@ -94,8 +95,9 @@ export type { WarningSink, WarningType } from "../warnings/warnings.ts";
 export { formatDuration, parseDuration } from "../go/duration.ts";
 export { parseExactJson } from "../go/json.ts";
 export { parseBool } from "../go/numbers.ts";
-export { type Bytes, concat, emptyBytes, fromBase64, text, toBase64, toHex, utf8 } from "../types/bytes.ts";
-export { isObject, type Json, type JsonObject, type StringMap } from "../types/json.ts";
+export type { Json, JsonObject, StringMap } from "../types/json.ts";
+export { type Bytes, concat, emptyBytes, fromBase64, text, toBase64, toHex, utf8 } from "../values/bytes.ts";
+export { isObject } from "../values/json.ts";
 export { joinKeyPath } from "../values/key-path.ts";
 export { oneLine } from "../values/one-line.ts";
 export { deepEqual } from "../values/same.ts";

@@ -10,9 +10,9 @@ import type { Call, ListCall } from "../endpoints/dispatch/method.ts";
 import type { Address, ByteStream, FileStore } from "../ports/mod.ts";
 import type { CallOutcome } from "../serf/calls.ts";
 import type { AgentTls } from "../tls/tls.ts";
-import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { LogIndex, Millis, NodeId } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 /** Calls methods of servers. Calls are anonymous unless `options` has a token. */
 interface RpcCaller {

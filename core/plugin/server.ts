@@ -4,8 +4,8 @@ import type { Query } from "../catalog/model/queries.ts";
 import type { RpcPermissions } from "../endpoints/dispatch/needs.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import type { RpcHandler } from "../rpc/server.ts";
-import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 import type { ExtensionPoint } from "./plugin.ts";
 
 /** A method on the server port. Calls for another datacenter are forwarded before `handle`. */

@@ -1,6 +1,6 @@
-import type { ByteContent, Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { EpochMillis } from "../types/ids.ts";
+import type { ByteContent, Bytes } from "../values/bytes.ts";
 import type { Profiler } from "./profiler.ts";
 
 /**

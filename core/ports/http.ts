@@ -1,6 +1,6 @@
-import { type Bytes, utf8 } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
+import { type Bytes, utf8 } from "../values/bytes.ts";
 import type { Address } from "./net.ts";
 import type { PeerCertificate, TlsOptions } from "./streams.ts";
 

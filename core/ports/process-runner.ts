@@ -1,6 +1,6 @@
-import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 /** Runs child processes. */
 export interface ProcessRunner {

@@ -1,5 +1,5 @@
-import type { Bytes } from "../types/bytes.ts";
 import type { LogIndex, NodeId, Term } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 /** The state that Raft must persist in addition to the log. */
 export interface HardState {

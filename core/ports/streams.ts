@@ -1,7 +1,7 @@
 import type { ConnectionAccount, ConnectionBudget } from "../limits/connection-budget.ts";
-import type { Bytes } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 import type { Address } from "./net.ts";
 
 /** Opens and accepts TCP connections. */

@@ -10,10 +10,10 @@
  * equal entries, so the data is compared, too.
  */
 import { crc32 } from "../codec/checksums.ts";
+import { AgentError } from "../errors/errors.ts";
 import type { LogEntry } from "../ports/storage.ts";
-import { equalBytes } from "../types/bytes.ts";
-import { AgentError } from "../types/errors.ts";
 import type { LogIndex, NodeId } from "../types/ids.ts";
+import { equalBytes } from "../values/bytes.ts";
 import type { RaftLog } from "./log.ts";
 import type { Append, SnapshotChunk } from "./messages.ts";
 import type { RaftState } from "./state.ts";

@@ -25,8 +25,9 @@
  *                      ▼
  *                 lacksSnapshot ─► the term is written, then a snapshot, then the log after it
  */
+
+import { assert } from "../errors/errors.ts";
 import type { RaftWrite } from "../ports/storage.ts";
-import { assert } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { onOwnVoteDurable } from "./election.ts";
 import type { WriteTicket } from "./messages.ts";

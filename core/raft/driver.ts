@@ -15,12 +15,13 @@
  * A write that fails is tried again for as long as the driver runs. disk.ts says what the machine
  * does meanwhile.
  */
+
+import { AgentError, assert, type ErrorCode, messageOf, unreachable } from "../errors/errors.ts";
 import { type Clock, runInMicrotask, runSoon, type Timer } from "../ports/clock.ts";
 import type { LogEntry, RaftStore, SnapshotMeta, SnapshotStore } from "../ports/storage.ts";
 import type { Logger, Metrics } from "../ports/telemetry.ts";
-import type { Bytes } from "../types/bytes.ts";
-import { AgentError, assert, type ErrorCode, messageOf, unreachable } from "../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 import { raftSnapshotFailing } from "../warnings/servers.ts";
 import type { WarningSink } from "../warnings/warnings.ts";
 import {

@@ -7,10 +7,11 @@
  *
  * These entries are kept for followers that are a little behind, and rarely read.
  */
+
+import { assert } from "../errors/errors.ts";
 import type { LogEntry } from "../ports/storage.ts";
-import type { Bytes } from "../types/bytes.ts";
-import { assert } from "../types/errors.ts";
 import type { LogIndex, Term } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 /**
  * The maximum number of entries and of bytes in one block. A larger entry gets a block of its own.

@@ -14,8 +14,9 @@
  * needs purged entries gets a snapshot. Entries well behind the state machine are therefore packed
  * (entry-block.ts): one of 200 bytes then takes 204, and costs the garbage collector nothing.
  */
+
+import { AgentError, assert } from "../errors/errors.ts";
 import type { LogEntry } from "../ports/storage.ts";
-import { AgentError, assert } from "../types/errors.ts";
 import type { LogIndex, Term } from "../types/ids.ts";
 import { blockEntriesMax, EntryBlock } from "./entry-block.ts";
 

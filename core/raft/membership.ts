@@ -10,10 +10,10 @@
  * configurations are not needed (dissertation section 4.1).
  */
 import { encode, tryDecode } from "../codec/cbor.ts";
+import { assert, unreachable } from "../errors/errors.ts";
 import type { LogEntry } from "../ports/storage.ts";
-import type { Bytes } from "../types/bytes.ts";
-import { assert, unreachable } from "../types/errors.ts";
 import type { LogIndex, NodeId, Term } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 import { type Configuration, entryConfiguration, type MembershipChange, type RaftServer } from "./messages.ts";
 
 /** The maximum number of servers in one configuration. */

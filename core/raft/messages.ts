@@ -7,8 +7,8 @@
  */
 import type { LogEntry, SnapshotMeta } from "../ports/storage.ts";
 import { raftMultiplierDefault } from "../time/raft-multiplier.ts";
-import type { Bytes } from "../types/bytes.ts";
 import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 /** `LogEntry.type`: a command for the state machine. */
 export const entryCommand = 0;

@@ -17,8 +17,8 @@
  * bytes), and the bytes themselves.
  */
 import type { LogEntry } from "../ports/storage.ts";
-import { type Bytes, concat } from "../types/bytes.ts";
 import type { LogIndex, Term } from "../types/ids.ts";
+import { type Bytes, concat } from "../values/bytes.ts";
 import { entryCommand, entryPiece } from "./messages.ts";
 
 /** Larger commands are cut into pieces. */

@@ -12,7 +12,7 @@
  * leader on a lossy link would alternate forever between sending ahead and going back by one
  * entry.
  */
-import { assert } from "../types/errors.ts";
+import { assert } from "../errors/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 
 export class Progress {

@@ -26,10 +26,11 @@
  * changes of one server at a time (4.1), leadership transfer (3.10), and writing to the leader's
  * disk while sending (10.2.1).
  */
+
+import { AgentError, assert, unreachable } from "../errors/errors.ts";
 import type { Machine } from "../machine.ts";
 import type { Random } from "../ports/random.ts";
 import type { HardState, LogEntry } from "../ports/storage.ts";
-import { AgentError, assert, unreachable } from "../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
 import { throwOnSnapshotConflict } from "./conflict.ts";
 import {

@@ -14,8 +14,9 @@
  */
 import { encode, tryDecode } from "../codec/cbor.ts";
 import type { HardState, LogEntry } from "../ports/storage.ts";
-import type { Bytes } from "../types/bytes.ts";
-import { asNonNegativeInteger, type Term } from "../types/ids.ts";
+import type { Term } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
+import { asNonNegativeInteger } from "../values/ids.ts";
 import { decodeConfiguration, encodeConfiguration, Membership, serversMax } from "./membership.ts";
 import type { Configuration, SnapshotPoint } from "./messages.ts";
 

@@ -10,8 +10,9 @@
  * own disk is still writing them (dissertation section 10.2.1), and counts itself like any other
  * server, once its disk has finished.
  */
+
+import { assert } from "../errors/errors.ts";
 import type { LogEntry } from "../ports/storage.ts";
-import { assert } from "../types/errors.ts";
 import type { LogIndex, NodeId } from "../types/ids.ts";
 import { throwOnAppendConflict, withPreviousEntryChecksum } from "./conflict.ts";
 import { encodeConfiguration, nextConfiguration } from "./membership.ts";

@@ -10,9 +10,10 @@
  * deadlines rise along each queue. Requests that wait for the log have a deadline. The machine
  * answers proposals within the turn, and reads once leadership is proved or lost.
  */
+
+import { AgentError, assert, type ErrorCode, leadershipLostMessage } from "../errors/errors.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { LogEntry } from "../ports/storage.ts";
-import { AgentError, assert, type ErrorCode, leadershipLostMessage } from "../types/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import type { MembershipChange, Proposal, ProposalDropReason, RaftEvent, RaftInput } from "./messages.ts";
 import { type AppliedProposal, proposalDroppedError, Waiter, WaiterQueue } from "./waiters.ts";

@@ -19,13 +19,13 @@
  */
 
 import { crc32 } from "../codec/checksums.ts";
+import { AgentError, messageOf } from "../errors/errors.ts";
 import { backoffDelay } from "../limits/backoff.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { SnapshotMeta, SnapshotStore } from "../ports/storage.ts";
 import type { Logger } from "../ports/telemetry.ts";
-import { type Bytes, utf8 } from "../types/bytes.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
+import { type Bytes, utf8 } from "../values/bytes.ts";
 import { raftSnapshotFailing } from "../warnings/servers.ts";
 import type { WarningSink } from "../warnings/warnings.ts";
 import { decodeConfiguration } from "./membership.ts";

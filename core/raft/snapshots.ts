@@ -13,7 +13,7 @@
  * each draws a jitter. It delays a snapshot by up to one interval, as in Consul. The limit in bytes
  * protects the memory, so there the jitter brings a snapshot forward instead.
  */
-import { assert } from "../types/errors.ts";
+import { assert } from "../errors/errors.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { enterCannotWriteState, skipWritingPurgedEntries } from "./disk.ts";
 import { decodeConfiguration } from "./membership.ts";

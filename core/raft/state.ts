@@ -6,9 +6,10 @@
  * first argument and change it in place. They put messages and notifications into `messages` and
  * `events`, and the `take…` methods of raft.ts hand these out.
  */
+
+import { assert } from "../errors/errors.ts";
 import { type Random, randomBetween } from "../ports/random.ts";
 import type { HardState } from "../ports/storage.ts";
-import { assert } from "../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
 import { AdaptiveTimeout } from "./adaptive-timeout.ts";
 import type { RaftLog } from "./log.ts";

@@ -2,7 +2,7 @@
  * Promises that wait for the log: a proposal until its entry is applied, a read until an index is
  * applied.
  */
-import { AgentError, type ErrorCode, unreachable } from "../types/errors.ts";
+import { AgentError, type ErrorCode, unreachable } from "../errors/errors.ts";
 import type { LogIndex, Millis, Term } from "../types/ids.ts";
 import type { ProposalDropReason } from "./messages.ts";
 

@@ -10,10 +10,10 @@
  * server drop a message.
  */
 import { encode, tryDecodeZeroCopy } from "../codec/cbor.ts";
+import { unreachable } from "../errors/errors.ts";
 import type { LogEntry } from "../ports/storage.ts";
-import type { Bytes } from "../types/bytes.ts";
-import { unreachable } from "../types/errors.ts";
-import { asNonNegativeInteger } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
+import { asNonNegativeInteger } from "../values/ids.ts";
 import type { RaftMessage, SnapshotChunkReply, SnapshotPoint } from "./messages.ts";
 
 /** Longest server ID accepted. Real ones are UUIDs of 36 characters. */

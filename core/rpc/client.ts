@@ -5,13 +5,13 @@
 
 import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
+import { AgentError, dialPrefix, type ErrorCode, hasErrorCode, isolationPrefix, messageOf } from "../errors/errors.ts";
 import { retryElsewhereMessage, retryLaterMessage } from "../limits/request-limit-errors.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, Streams } from "../ports/streams.ts";
 import { withTimeout } from "../time/with-timeout.ts";
 import type { Cancel } from "../types/cancel.ts";
-import { AgentError, dialPrefix, type ErrorCode, hasErrorCode, isolationPrefix, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import { encodeRequest, type ReadBody, type RpcResponse, readDecodedBody, readResponse } from "./codec.ts";
 import { firstByte } from "./first-byte.ts";

@@ -5,7 +5,7 @@
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, encodeAll, encodePieces, Malformed, type Value } from "../codec/msgpack.ts";
 import type { ValueLimits, ValueReader } from "../codec/value-stream.ts";
-import type { Bytes } from "../types/bytes.ts";
+import type { Bytes } from "../values/bytes.ts";
 import { fromWireArgs, toWireArgs } from "./packed.ts";
 
 /** The limit for an answer's header, which contains the error text. */

@@ -1,10 +1,11 @@
 /** The first byte of a connection to the server port determines its protocol. */
+
+import { AgentError } from "../errors/errors.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Address } from "../ports/net.ts";
 import type { ByteStream } from "../ports/streams.ts";
-import type { Bytes } from "../types/bytes.ts";
-import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 export const firstByte = {
   /** msgpack-rpc without a multiplexer, one call at a time. */

@@ -18,7 +18,7 @@ import {
   type Value,
 } from "../codec/msgpack.ts";
 import { decodedSizeOf, type ValueLimits } from "../codec/value-stream.ts";
-import type { Bytes } from "../types/bytes.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 const packedMethods: ReadonlySet<string> = new Set(["ConfigEntry.Apply", "ConfigEntry.Delete"]);
 /** Leaves room for the largest entry with all its empty fields. */

@@ -12,6 +12,8 @@ import { type ByteAllowance, ByteBudget, ByteReservation, budgetExceededMessage 
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Encoded, Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
+import { unlessCancelled } from "../errors/cancellation.ts";
+import { AgentError, hasErrorCode, messageOf, rejected } from "../errors/errors.ts";
 import { type ConnectionAccount, replaceCharge, unlimitedAccount } from "../limits/connection-budget.ts";
 import { descriptorsRemedy } from "../limits/descriptors.ts";
 import { FairSemaphore } from "../limits/fair-semaphore.ts";
@@ -31,11 +33,10 @@ import type { ByteStream, PeerCertificate, SecureStream, StreamListener, Streams
 import { type Counter, type Logger, type Metrics, noMetrics } from "../ports/telemetry.ts";
 import { CancelSource } from "../time/cancel-source.ts";
 import { withTimeout } from "../time/with-timeout.ts";
-import type { AuditDetails } from "../types/audit.ts";
-import type { Bytes } from "../types/bytes.ts";
-import { type Cancel, unlessCancelled } from "../types/cancel.ts";
-import { AgentError, hasErrorCode, messageOf, rejected } from "../types/errors.ts";
+import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
+import type { AuditDetails } from "../values/audit.ts";
+import type { Bytes } from "../values/bytes.ts";
 import type { WarningSink } from "../warnings/warnings.ts";
 import { encodeResponse, type RpcRequest, readRequest } from "./codec.ts";
 import { firstByte, readFirstByte } from "./first-byte.ts";

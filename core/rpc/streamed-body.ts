@@ -2,10 +2,10 @@
 
 import { type Encodable, Encoded } from "../codec/msgpack.ts";
 import type { ValueReader } from "../codec/value-stream.ts";
+import { cancelledError } from "../errors/cancellation.ts";
 import type { Clock } from "../ports/clock.ts";
 import { type Transfer, withTransferLimits } from "../time/transfer.ts";
-import { type Bytes, readWhole } from "../types/bytes.ts";
-import { cancelledError } from "../types/cancel.ts";
+import { type Bytes, readWhole } from "../values/bytes.ts";
 import type { ReadBody } from "./codec.ts";
 
 /** A handler's result: one encoded value. If it fails, the server aborts the stream of the call. */

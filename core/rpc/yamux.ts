@@ -18,16 +18,16 @@
 
 import { Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
+import { AgentError, assert } from "../errors/errors.ts";
 import { SharedTurns } from "../limits/turns.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Address } from "../ports/net.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import { Fifo } from "../structures/fifo.ts";
 import { CancelSource } from "../time/cancel-source.ts";
-import { type Bytes, readUint32, writeUint32 } from "../types/bytes.ts";
 import type { Cancel } from "../types/cancel.ts";
-import { AgentError, assert } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import { type Bytes, readUint32, writeUint32 } from "../values/bytes.ts";
 
 const frameType = { data: 0, windowUpdate: 1, ping: 2, goAway: 3 } as const;
 const flag = { syn: 1, ack: 2, fin: 4, rst: 8 } as const;

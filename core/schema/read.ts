@@ -1,5 +1,6 @@
 /** Builds records from Consul's structs. Call these functions once, and keep what they return. */
-import { isObject, isZeroValue, type Json, type JsonObject } from "../types/json.ts";
+import type { Json, JsonObject } from "../types/json.ts";
+import { isObject, isZeroValue } from "../values/json.ts";
 import { type Shape, snakeCase, zeroOf } from "./schema.ts";
 import type { RecordShape } from "./table.ts";
 

@@ -5,7 +5,7 @@
  * These rules accept only a subset of that: plain data without unknown fields, which CBOR, JSON and
  * msgpack can all represent. Build each validator once, and keep it.
  */
-import { unreachable } from "../types/errors.ts";
+import { unreachable } from "../errors/errors.ts";
 import type { Shape } from "./schema.ts";
 import type { AnyRecord } from "./table.ts";
 import { isRecord, isValid } from "./validate.ts";

@@ -1,5 +1,5 @@
 /** Tables, which map the properties of our records to the fields of Consul's structs. */
-import { assert } from "../types/errors.ts";
+import { assert } from "../errors/errors.ts";
 import { deepEqual } from "../values/same.ts";
 import type { FieldOptions, Shape, StructShape } from "./schema.ts";
 

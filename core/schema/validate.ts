@@ -1,5 +1,5 @@
 /** Checks the types in a record that comes from outside, such as a row of a snapshot. */
-import { unreachable } from "../types/errors.ts";
+import { unreachable } from "../errors/errors.ts";
 import { type Shape, type StructShape, snakeCase } from "./schema.ts";
 import type { AnyRecord } from "./table.ts";
 

@@ -1,6 +1,7 @@
 /** Writes records as Consul's JSON. */
 import { jsonArray, jsonMap, jsonStrings, jsonWithSortedKeys } from "../go/json-write.ts";
-import { isObject, isZeroValue, type Json } from "../types/json.ts";
+import type { Json } from "../types/json.ts";
+import { isObject, isZeroValue } from "../values/json.ts";
 import { type Shape, zeroOf } from "./schema.ts";
 import { type AnyRecord, fieldGetter, type RecordShape } from "./table.ts";
 

@@ -23,8 +23,8 @@ import { Fields } from "../codec/fields.ts";
 import { decode, encode, Malformed } from "../codec/msgpack.ts";
 import { type Clock, type Crypto, type Timer, uuid } from "../ports/mod.ts";
 import { type Random, randomBelow } from "../ports/random.ts";
-import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
+import { type Bytes, concat, emptyBytes } from "../values/bytes.ts";
 import type { CallFragment } from "./inputs.ts";
 
 /** The maximum number of bytes of a request, and of an answer. */

@@ -1,5 +1,5 @@
-import { type Bytes, emptyBytes, equalBytes } from "../types/bytes.ts";
-import { assert } from "../types/errors.ts";
+import { assert } from "../errors/errors.ts";
+import { type Bytes, emptyBytes, equalBytes } from "../values/bytes.ts";
 import type { UserEvent, UserEventsAtLamportTime } from "./messages.ts";
 
 /** An event is remembered until this many Lamport times later, as in Serf. */

@@ -1,7 +1,7 @@
 import type { LogLevel } from "../ports/telemetry.ts";
 import type { SwimInput } from "../swim/swim.ts";
-import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 import type { Member } from "./member.ts";
 import type { MemberEventKind } from "./members.ts";
 

@@ -4,10 +4,10 @@
  */
 import { Fields } from "../codec/fields.ts";
 import { decode, Malformed } from "../codec/msgpack.ts";
+import { unreachable } from "../errors/errors.ts";
 import type { Keyring } from "../swim/keyring.ts";
 import { encodeWithType } from "../swim/wire.ts";
-import { type Bytes, emptyBytes } from "../types/bytes.ts";
-import { unreachable } from "../types/errors.ts";
+import { type Bytes, emptyBytes } from "../values/bytes.ts";
 import { messageDecodeLimits, serfMessageType } from "./wire.ts";
 
 export type KeyOperation = "install" | "use" | "remove" | "list";

@@ -17,8 +17,8 @@
 
 import { isSameMeta, type MemberState } from "../swim/members.ts";
 import { RosterTable, type SharedMemberStates } from "../swim/roster.ts";
-import { type Bytes, equalBytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
+import { type Bytes, equalBytes } from "../values/bytes.ts";
 import type { Member } from "./member.ts";
 import type { JoinIntent, LeaveIntent } from "./messages.ts";
 import { decodeTags } from "./wire.ts";

@@ -2,7 +2,7 @@
  * Serf's messages. SWIM carries them as gossiped user messages and as the user state of push-pull.
  * Times are Lamport times.
  */
-import type { Bytes } from "../types/bytes.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 export interface LeaveIntent {
   readonly kind: "leave";

@@ -1,5 +1,6 @@
 /** A gossip pool as the agent uses it: `createPool`, then `start`, `join`, `leave`, `stop`. */
 
+import { AgentError, messageOf } from "../errors/errors.ts";
 import { parseSocketIp } from "../go/ip.ts";
 import { strconvFailure } from "../go/numbers.ts";
 import { formatMultiError } from "../go/text.ts";
@@ -18,10 +19,9 @@ import { metaBytesMax } from "../swim/messages.ts";
 import { type SwimMetricKind, SwimMetrics } from "../swim/metrics.ts";
 import type { Reachability } from "../swim/swim.ts";
 import { mapConcurrently } from "../time/map-concurrently.ts";
-import { type Bytes, emptyBytes } from "../types/bytes.ts";
 import type { Coordinate } from "../types/coordinate.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import { type Bytes, emptyBytes } from "../values/bytes.ts";
 import { type CallOutcome, MemberCalls } from "./calls.ts";
 import { consulProtocolVersions, type SerfConfig, serfDefaults } from "./config.ts";
 import { type FailureDetectorReport, failureDetectorReportOf } from "./evidence.ts";

@@ -15,6 +15,7 @@
  * user event is delivered at most once.
  */
 import { Malformed } from "../codec/msgpack.ts";
+import { unreachable } from "../errors/errors.ts";
 import { formatIp } from "../go/ip.ts";
 import type { Random } from "../ports/random.ts";
 import type { LogLevel } from "../ports/telemetry.ts";
@@ -27,9 +28,8 @@ import type { Ping, PushNodeState, PushPull } from "../swim/messages.ts";
 import type { SwimMetricKind } from "../swim/metrics.ts";
 import { SharedMemberStates } from "../swim/roster.ts";
 import { type GossipMachine, type OutgoingPacket, type StreamRequest, SwimMachine } from "../swim/swim.ts";
-import { type Bytes, emptyBytes } from "../types/bytes.ts";
-import { unreachable } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import { type Bytes, emptyBytes } from "../values/bytes.ts";
 import type { SerfConfig } from "./config.ts";
 import { CoordinateClient, distance } from "./coordinates.ts";
 import { SeenUserEvents } from "./events.ts";

@@ -11,12 +11,13 @@
  *
  *   whole  ⇔  the file says `#written` and ends with a line break
  */
+
+import { AgentError, messageOf } from "../errors/errors.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { FileStore } from "../ports/storage.ts";
 import type { Logger } from "../ports/telemetry.ts";
-import { text, utf8 } from "../types/bytes.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import { text, utf8 } from "../values/bytes.ts";
 import type { SerfMetrics } from "./metrics.ts";
 import {
   emptySnapshot,

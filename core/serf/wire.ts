@@ -15,11 +15,11 @@ import {
   Malformed,
   type Value,
 } from "../codec/msgpack.ts";
+import { unreachable } from "../errors/errors.ts";
 import { nameBytesMax } from "../swim/messages.ts";
 import { encodeWithType, nameOf } from "../swim/wire.ts";
-import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
 import type { Coordinate } from "../types/coordinate.ts";
-import { unreachable } from "../types/errors.ts";
+import { type Bytes, concat, emptyBytes } from "../values/bytes.ts";
 import { isValid } from "./coordinates.ts";
 import type { Member } from "./member.ts";
 import type { Query, QueryFilter, SerfMessage, SerfPushPullState, UserEventsAtLamportTime } from "./messages.ts";

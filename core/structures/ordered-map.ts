@@ -12,7 +12,7 @@
  */
 
 import library from "sorted-btree";
-import { compareAsUtf8 } from "../types/bytes.ts";
+import { compareAsUtf8 } from "../values/bytes.ts";
 
 // The package is CommonJS. Its default import is the exports object on Node, on Deno and in a
 // bundle. On Bun it is the class itself, because Bun honours the `__esModule` mark.

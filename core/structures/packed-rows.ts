@@ -19,8 +19,9 @@
  * Invariants: locations[id] is the location of the only row of `id` that is not marked dead · live
  * ≤ used ≤ capacity, in each slab · allocated = Σ capacity, live = Σ live.
  */
-import type { Bytes } from "../types/bytes.ts";
-import { assert } from "../types/errors.ts";
+
+import { assert } from "../errors/errors.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 /**
  * Identifies a row until it is removed. IDs are small whole numbers, and are used again afterwards.

@@ -3,7 +3,7 @@
  * El Abbadi, 2005). When all counters are in use, a new key takes over the lowest one. So every key
  * with more than 1/`capacity` of the stream has a counter.
  */
-import { copyOfText } from "../types/bytes.ts";
+import { copyOfText } from "../values/bytes.ts";
 
 interface Counter {
   key: string;

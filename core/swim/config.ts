@@ -1,5 +1,5 @@
-import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 /**
  * The settings of one member. Times are in milliseconds; the defaults are memberlist's for a LAN.

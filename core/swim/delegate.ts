@@ -1,6 +1,6 @@
 import type { LogLevel } from "../ports/telemetry.ts";
-import type { Bytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 import type { MemberState } from "./members.ts";
 import type { Alive, PushNodeState } from "./messages.ts";
 import type { SwimMetricKind } from "./metrics.ts";

@@ -4,6 +4,7 @@
  */
 import { BudgetedByteSource } from "../codec/byte-budget.ts";
 import { Malformed } from "../codec/msgpack.ts";
+import { AgentError, messageOf } from "../errors/errors.ts";
 import { unlimitedAccount } from "../limits/connection-budget.ts";
 import { FairSemaphore } from "../limits/fair-semaphore.ts";
 import { inTurns, SharedTurns, Turns } from "../limits/turns.ts";
@@ -14,9 +15,8 @@ import type { DatagramSocket, Datagrams, Packet } from "../ports/datagrams.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, StreamListener, Streams } from "../ports/streams.ts";
 import type { Logger } from "../ports/telemetry.ts";
-import { type Bytes, emptyBytes } from "../types/bytes.ts";
-import { AgentError, messageOf } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import { type Bytes, emptyBytes } from "../values/bytes.ts";
 import { encryptionOverhead, sendingKey } from "./encryption.ts";
 import type { Keyring } from "./keyring.ts";
 import type { PushPull } from "./messages.ts";

@@ -4,7 +4,7 @@
  * the plain text to whole blocks (PKCS #7). Version 1 does not.
  */
 import { type Crypto, nonceLength, tagLength } from "../ports/crypto.ts";
-import { type Bytes, concat } from "../types/bytes.ts";
+import { type Bytes, concat } from "../values/bytes.ts";
 import type { Keyring } from "./keyring.ts";
 
 const blockLength = 16;

@@ -1,6 +1,6 @@
+import { assert } from "../errors/errors.ts";
 import { ceilLog10 } from "../structures/log2.ts";
-import type { Bytes } from "../types/bytes.ts";
-import { assert } from "../types/errors.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 export interface Broadcast {
   readonly content: Bytes;

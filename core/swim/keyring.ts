@@ -1,5 +1,5 @@
-import { type Bytes, equalBytes, toBase64 } from "../types/bytes.ts";
-import { assert } from "../types/errors.ts";
+import { assert } from "../errors/errors.ts";
+import { type Bytes, equalBytes, toBase64 } from "../values/bytes.ts";
 
 /** Key lengths in bytes: AES-128, 192 and 256. */
 const keyLengths: readonly number[] = [16, 24, 32];

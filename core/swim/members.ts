@@ -1,7 +1,7 @@
 import type { Address } from "../ports/net.ts";
 import { type Random, randomBelow, shuffle } from "../ports/random.ts";
-import { type Bytes, emptyBytes, equalBytes } from "../types/bytes.ts";
 import type { Millis } from "../types/ids.ts";
+import { type Bytes, emptyBytes, equalBytes } from "../values/bytes.ts";
 import type { Alive, MemberCondition, PushNodeState } from "./messages.ts";
 import { RosterTable, type SharedMemberStates } from "./roster.ts";
 

@@ -17,11 +17,11 @@
  * member is suspect.
  */
 
+import { unreachable } from "../errors/errors.ts";
 import { formatIp, isIpLength } from "../go/ip.ts";
 import type { Address } from "../ports/net.ts";
-import { type Bytes, equalBytes } from "../types/bytes.ts";
-import { unreachable } from "../types/errors.ts";
 import type { Incarnation, Millis } from "../types/ids.ts";
+import { type Bytes, equalBytes } from "../values/bytes.ts";
 import type { Awareness } from "./awareness.ts";
 import type { SwimConfig } from "./config.ts";
 import type { SwimDelegate } from "./delegate.ts";

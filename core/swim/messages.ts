@@ -1,6 +1,7 @@
 /** The messages between members, without their encoding (see wire.ts). */
-import type { Bytes } from "../types/bytes.ts";
+
 import type { Incarnation } from "../types/ids.ts";
+import type { Bytes } from "../values/bytes.ts";
 
 /** Where to send the answer, if not to the packet's source. */
 export interface ReplyTo {

@@ -12,7 +12,7 @@
  * Invariants: a number belongs to one name while any table holds that name · a state is offered to
  * others only while several tables hold its name.
  */
-import { assert } from "../types/errors.ts";
+import { assert } from "../errors/errors.ts";
 
 /**
  * The maximum number of shared states of one member: its current one and the one before, for each

@@ -9,7 +9,7 @@ import { encode, Malformed } from "../codec/msgpack.ts";
 import { type ByteSource, sourceFromBytes, ValueReader } from "../codec/value-stream.ts";
 import { rowsBetweenPauses, type Steps } from "../limits/steps.ts";
 import type { Turns } from "../limits/turns.ts";
-import { type Bytes, concat, emptyBytes } from "../types/bytes.ts";
+import { type Bytes, concat, emptyBytes } from "../values/bytes.ts";
 import { type EncryptionContext, encryptionOverhead, open, seal, sendingKey } from "./encryption.ts";
 import type { Ack, ErrorResponse, Ping, PushNodeState, PushPull, UserMessage } from "./messages.ts";
 import { decompressPayload, decryptFailedMessage, wrapCompressedPayload } from "./packets.ts";

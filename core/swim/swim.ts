@@ -17,12 +17,13 @@
  * Tested by scripts in tests/cases/swim, by recorded packets (tests/vectors) and by pools in
  * virtual time.
  */
+
+import { unreachable } from "../errors/errors.ts";
 import type { Machine } from "../machine.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import { type Random, randomBelow } from "../ports/random.ts";
-import { type Bytes, concat } from "../types/bytes.ts";
-import { unreachable } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
+import { type Bytes, concat } from "../values/bytes.ts";
 import { Awareness } from "./awareness.ts";
 import type { SwimConfig } from "./config.ts";
 import type { SwimDelegate } from "./delegate.ts";

@@ -5,8 +5,8 @@
  */
 import { Fields } from "../codec/fields.ts";
 import { type DecodeLimits, decode, decodeShortText, type Encodable, encode, Malformed, type Value } from "../codec/msgpack.ts";
-import { type Bytes, concat } from "../types/bytes.ts";
-import { unreachable } from "../types/errors.ts";
+import { unreachable } from "../errors/errors.ts";
+import { type Bytes, concat } from "../values/bytes.ts";
 import {
   type Alive,
   type MemberCondition,

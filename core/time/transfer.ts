@@ -2,8 +2,9 @@
  * Limits the duration of a streamed response. Until it finishes, it holds a frozen copy of the
  * state or a connection, and a stalled reader must not keep those indefinitely.
  */
+
+import { AgentError } from "../errors/errors.ts";
 import type { Clock } from "../ports/clock.ts";
-import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 
 /** The longest time between two pieces, whichever side causes the delay. */

@@ -15,11 +15,12 @@
  * one client take all places from the others.
  */
 
+import { cancelledError } from "../errors/cancellation.ts";
+import type { AgentError } from "../errors/errors.ts";
 import { Turns } from "../limits/turns.ts";
 import type { Clock } from "../ports/clock.ts";
 import { type Random, randomBetween } from "../ports/random.ts";
-import { type Cancel, cancelledError } from "../types/cancel.ts";
-import type { AgentError } from "../types/errors.ts";
+import type { Cancel } from "../types/cancel.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import { type DeadlineEntry, DeadlineQueue } from "./deadlines.ts";
 

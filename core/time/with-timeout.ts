@@ -1,6 +1,7 @@
 /** A bound on the wait for a promise. */
+
+import { AgentError } from "../errors/errors.ts";
 import type { Clock } from "../ports/clock.ts";
-import { AgentError } from "../types/errors.ts";
 import type { Millis } from "../types/ids.ts";
 
 /**

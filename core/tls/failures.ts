@@ -1,5 +1,5 @@
 /** Finds the TLS misconfiguration behind a failed connection to a server. */
-import { hasErrorCode, messageOf } from "../types/errors.ts";
+import { hasErrorCode, messageOf } from "../errors/errors.ts";
 import {
   autoEncryptRefused,
   certificateNotYetValid,

@@ -4,11 +4,11 @@ import { listFilesRecursively } from "../config/ca-path.ts";
 import type { AgentConfig } from "../config/config.ts";
 import { configError } from "../config/schema/values.ts";
 import type { ProtocolTls, TlsConfig } from "../config/tls.ts";
+import { messageOf } from "../errors/errors.ts";
 import type { Host, Runtime, Tls } from "../ports/mod.ts";
 import type { TlsSide } from "../ports/streams.ts";
-import { text } from "../types/bytes.ts";
-import { messageOf } from "../types/errors.ts";
 import type { EpochMillis } from "../types/ids.ts";
+import { text } from "../values/bytes.ts";
 
 export interface PemWithExpiry {
   readonly pem: string;

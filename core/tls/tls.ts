@@ -12,10 +12,10 @@
 
 import type { AgentConfig } from "../config/config.ts";
 import type { TlsConfig } from "../config/tls.ts";
+import { AgentError, assert, messageOf } from "../errors/errors.ts";
 import type { ByteStream, Logger, Runtime, SecureStream, Streams, Tls, TlsOptions } from "../ports/mod.ts";
 import { firstByte } from "../rpc/first-byte.ts";
 import type { TlsAcceptor } from "../rpc/tls-acceptor.ts";
-import { AgentError, assert, messageOf } from "../types/errors.ts";
 import { deepEqual } from "../values/same.ts";
 import { certificateFilesUnusable, httpsCertificateMissing } from "../warnings/network.ts";
 import type { WarningSink } from "../warnings/warnings.ts";

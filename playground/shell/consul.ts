@@ -1,9 +1,9 @@
 /** The real command line, with the shell's process as its host. */
 
 import { compression } from "../../adapters/shared/compression.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import type { Host, HttpClient } from "../../core/ports/mod.ts";
 import type { ProcessRunner } from "../../core/ports/process-runner.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import { runCommandLine } from "../../plugins/cli/command-line.ts";
 import { interrupted, type Process } from "./program.ts";
 

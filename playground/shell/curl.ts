@@ -2,7 +2,7 @@
 
 import { reasonOf } from "../../core/go/http-status.ts";
 import type { HttpClientResponse } from "../../core/ports/http.ts";
-import { type Bytes, utf8 } from "../../core/types/bytes.ts";
+import { type Bytes, utf8 } from "../../core/values/bytes.ts";
 import type { Process, Program } from "./program.ts";
 
 const usage =

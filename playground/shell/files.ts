@@ -1,6 +1,7 @@
 /** Files in memory, with the methods and error texts of `Host`. A folder exists by its content. */
-import { type ByteContent, type Bytes, concat, emptyBytes, readWhole, utf8 } from "../../core/types/bytes.ts";
-import { AgentError } from "../../core/types/errors.ts";
+
+import { AgentError } from "../../core/errors/errors.ts";
+import { type ByteContent, type Bytes, concat, emptyBytes, readWhole, utf8 } from "../../core/values/bytes.ts";
 
 /** Of all files together, and of the content of one pipe. */
 export const diskBytesMax = 64 << 20;

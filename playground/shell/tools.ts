@@ -1,6 +1,6 @@
 /** The small programs. */
 import { pause } from "../../core/ports/clock.ts";
-import { concat, text } from "../../core/types/bytes.ts";
+import { concat, text } from "../../core/values/bytes.ts";
 import { interrupted, type Process, type Program } from "./program.ts";
 
 const help = `consul   the real command line: consul help

@@ -1,7 +1,7 @@
 /** The keys of an entry, as its provider declares them. */
 import { expandEmbeddedAddress, type NetworkInterfaceSource } from "../../core/config/addresses/addresses.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import type { DiscoveryOptions, InternalDiscoveryProvider } from "../../core/plugin/discovery.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import type { StringMap } from "../../core/types/json.ts";
 
 /** Fills in the defaults and address templates. Throws `config-invalid`, which names the key. */

@@ -2,13 +2,13 @@
 
 import type { AutoJoinSource } from "../../core/api/discovery.ts";
 import { parseAutoJoinEntry } from "../../core/config/discovery-text.ts";
+import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import { parseSocketIp } from "../../core/go/ip.ts";
 import type { InternalDiscoveryContext, InternalDiscoveryProvider } from "../../core/plugin/discovery.ts";
 import { Backoff } from "../../core/plugin/mod.ts";
 import { type Clock, pause } from "../../core/ports/clock.ts";
 import { abortWith } from "../../core/time/cancel-source.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
-import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { oneLine } from "../../core/values/one-line.ts";
 import { loadProvider } from "./built-in.ts";

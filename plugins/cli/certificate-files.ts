@@ -11,7 +11,7 @@ import type {
   Validity,
 } from "../../core/ports/certificates.ts";
 import type { Crypto } from "../../core/ports/crypto.ts";
-import { toHex, utf8 } from "../../core/types/bytes.ts";
+import { toHex, utf8 } from "../../core/values/bytes.ts";
 import { CommandError, orFail, printLine } from "./command.ts";
 import type { CliContext } from "./context.ts";
 

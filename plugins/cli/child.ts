@@ -2,8 +2,9 @@
  * Helpers for commands that run other programs: the command line, and the text for how a program
  * ended.
  */
+
+import { unreachable } from "../../core/errors/errors.ts";
 import type { CommandLine, ProcessExit } from "../../core/ports/process-runner.ts";
-import { unreachable } from "../../core/types/errors.ts";
 
 /** Returns the words as they are, or as one line for the user's shell. */
 export function childArgv(shell: boolean, words: readonly [string, ...string[]]): CommandLine {

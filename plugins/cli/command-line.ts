@@ -13,8 +13,9 @@
  * This file and the command table must not import the agent, the HTTP server or a library, so that
  * each command loads only what it needs.
  */
+
+import { messageOf } from "../../core/errors/errors.ts";
 import { parseBool } from "../../core/go/numbers.ts";
-import { messageOf } from "../../core/types/errors.ts";
 import { type CommandLineContext, isBuiltInCommand, tableWithPlugins } from "./added-commands.ts";
 import { type Call, CommandError, type LoadedCommand, printError, printLine } from "./command.ts";
 import { commandHelp } from "./command-help.ts";

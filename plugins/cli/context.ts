@@ -22,7 +22,7 @@ import type { Random } from "../../core/ports/random.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../core/ports/streams.ts";
 import type { Logger, LogLevel } from "../../core/ports/telemetry.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import type { FlagOccurrence } from "./flags.ts";
 
 export interface CliContext {

@@ -1,6 +1,7 @@
 /** Reads the DATA argument of several commands: the data itself, @file, or - for standard input. */
-import { type Bytes, utf8 } from "../../core/types/bytes.ts";
-import { messageOf } from "../../core/types/errors.ts";
+
+import { messageOf } from "../../core/errors/errors.ts";
+import { type Bytes, utf8 } from "../../core/values/bytes.ts";
 import { CommandError } from "./command.ts";
 import type { CliContext } from "./context.ts";
 

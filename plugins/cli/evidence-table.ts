@@ -2,7 +2,8 @@
  * Formats the answer of /v1/agent/evidence as a table: one line for each suspicion, the latest
  * last.
  */
-import { type ExactJson, isObject } from "../../core/types/json.ts";
+import type { ExactJson } from "../../core/types/json.ts";
+import { isObject } from "../../core/values/json.ts";
 import { fieldsOf, recordListOf } from "./api/fields.ts";
 import { formatTable } from "./table.ts";
 

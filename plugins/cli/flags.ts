@@ -10,10 +10,10 @@
  * not work.
  */
 
+import { unreachable } from "../../core/errors/errors.ts";
 import { parseDuration } from "../../core/go/duration.ts";
 import { atoi, parseBool, parseInt64, parseUint64 } from "../../core/go/numbers.ts";
 import { goQuote, setOwnProperty } from "../../core/go/text.ts";
-import { unreachable } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 
 interface FlagText {

@@ -1,6 +1,7 @@
 /** Tries a TCP port, for `consul doctor`, `consul migrate` and `consul troubleshoot ports`. */
+
+import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import type { Address } from "../../core/ports/net.ts";
-import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { CliContext } from "./context.ts";
 

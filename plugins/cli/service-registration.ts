@@ -10,7 +10,8 @@ import { formatDuration } from "../../core/go/duration.ts";
 import { list } from "../../core/schema/schema.ts";
 import { mapFields, renameFields, shapeVariant } from "../../core/schema/table.ts";
 import { jsonWriter } from "../../core/schema/write-json.ts";
-import { isZeroValue, type Json, type JsonObject, withoutEmpty } from "../../core/types/json.ts";
+import type { Json, JsonObject } from "../../core/types/json.ts";
+import { isZeroValue, withoutEmpty } from "../../core/values/json.ts";
 
 // Consul's own command drops the token of a definition. If ACLs require a token, the agent then
 // cannot register the service in the catalog. So the token stays.

@@ -25,10 +25,10 @@ import {
 } from "../../core/catalog/model/queries.ts";
 import type { NodeRecord } from "../../core/catalog/model/records.ts";
 import { sizeOf } from "../../core/catalog/model/size.ts";
+import { hasErrorCode } from "../../core/errors/errors.ts";
 import { collectInSteps, type Steps } from "../../core/limits/steps.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../core/ports/mod.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
-import { hasErrorCode } from "../../core/types/errors.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import { encodeNodeMetaTxt, ServiceRecords } from "./instances.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import type { ServiceTarget } from "./names.ts";

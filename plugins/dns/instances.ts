@@ -14,7 +14,7 @@ import { finish, rowsBetweenPauses, type Steps, visitAll } from "../../core/limi
 import { inTurns } from "../../core/limits/turns.ts";
 import { singleTurnRowsMax } from "../../core/limits/work-limits.ts";
 import type { Clock } from "../../core/ports/mod.ts";
-import { type Bytes, toHex } from "../../core/types/bytes.ts";
+import { type Bytes, toHex } from "../../core/values/bytes.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import { encodeTxt, isNameLengthValid } from "./message.ts";
 import { addressMatchesQueryType, addressRecord, type DnsRecord, metaTexts, type OwnerName, recordTypes } from "./records.ts";

@@ -7,13 +7,13 @@
  */
 import type { QueryExecutor } from "../../core/api/prepared-queries.ts";
 import type { NodeRecord } from "../../core/catalog/model/records.ts";
+import { AgentError, hasErrorCode, unreachable } from "../../core/errors/errors.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { finish } from "../../core/limits/steps.ts";
 import { inTurns } from "../../core/limits/turns.ts";
 import type { Clock, Random } from "../../core/ports/mod.ts";
 import { randomBelow } from "../../core/ports/random.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
-import { AgentError, hasErrorCode, unreachable } from "../../core/types/errors.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import { CatalogReads, type CatalogReadsOptions, type DottedNodeOrQueryNames, isLocalDatacenter } from "./catalog-reads.ts";
 import type { ZoneExtension } from "./extension.ts";
 import {

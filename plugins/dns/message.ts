@@ -12,7 +12,7 @@ import dnsPacket from "dns-packet";
 import { copyBytes, headerBytes, readUint16 } from "../../core/dns/packets.ts";
 import { nameAt, recordHeadBytes } from "../../core/dns/read-message.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
-import { type Bytes, utf8, utf8BinaryString } from "../../core/types/bytes.ts";
+import { type Bytes, utf8, utf8BinaryString } from "../../core/values/bytes.ts";
 import { addressRecord, type DnsRecord, rcodes, recordTypes } from "./records.ts";
 
 export const messageBytesMax = 65535;

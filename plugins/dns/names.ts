@@ -14,7 +14,7 @@
  */
 
 import { formatIpv6 } from "../../core/go/ip.ts";
-import { type Bytes, fromHex } from "../../core/types/bytes.ts";
+import { type Bytes, fromHex } from "../../core/values/bytes.ts";
 import { recordTypes } from "./records.ts";
 
 export type LookupTarget =

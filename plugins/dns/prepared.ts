@@ -4,7 +4,7 @@ import { readUint16 } from "../../core/dns/packets.ts";
 import { parseDuration } from "../../core/go/duration.ts";
 import { formatIp, parseSocketIp } from "../../core/go/ip.ts";
 import type { Steps } from "../../core/limits/steps.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import { buildAnswerPools, type InstanceAnswerPools } from "./instances.ts";
 import type { DnsQuery } from "./message.ts";
 import { type Settings, toTtlSeconds } from "./settings.ts";

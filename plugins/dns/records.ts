@@ -3,9 +3,9 @@
  * Names are not, because their compressed form depends on the names before them in the message.
  */
 
-import type { Bytes } from "../../core/types/bytes.ts";
-import { unreachable } from "../../core/types/errors.ts";
+import { unreachable } from "../../core/errors/errors.ts";
 import type { StringMap } from "../../core/types/json.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 
 /** The numbers of the record types that this plugin uses, as assigned by IANA. */
 export const recordTypes = {

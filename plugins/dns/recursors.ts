@@ -4,14 +4,14 @@
  */
 import { type DnsRequest, type DnsRuntimePorts, queryServer } from "../../core/dns/exchange.ts";
 import { copyBytes, encodeDnsQuery } from "../../core/dns/packets.ts";
+import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
 import { type Clock, type Logger, type Metrics, type Random, type Streams, shuffle } from "../../core/ports/mod.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
-import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import type { WarningSink } from "../../core/warnings/warnings.ts";
 import { type DnsQuery, decodeUpstream, questionText } from "./message.ts";
 import { type DnsRecord, rcodes } from "./records.ts";

@@ -1,13 +1,13 @@
 /** Answers one DNS packet, which arrived over UDP or TCP. */
 
 import type { AgentApi } from "../../core/api/agent.ts";
+import { messageOf } from "../../core/errors/errors.ts";
 import type { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
 import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import { isRequestLimitError } from "../../core/limits/request-limit-errors.ts";
 import type { Clock, Logger, Metrics } from "../../core/ports/mod.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
-import { messageOf } from "../../core/types/errors.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import type { WarningSink } from "../../core/warnings/warnings.ts";
 import { cnameDepthMax, type Lookup, type LookupResult, type Question, rcodeOf } from "./lookup.ts";
 import { type MaybePromise, then } from "./maybe-promise.ts";

@@ -15,8 +15,8 @@
  */
 
 import { readUint16 } from "../../core/dns/packets.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
-import { assert } from "../../core/types/errors.ts";
+import { assert } from "../../core/errors/errors.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import { type DnsQuery, flagTruncated, messageBytesMax } from "./message.ts";
 import { type DnsRecord, recordTypes } from "./records.ts";
 import { copyWrittenMessage, optRecordLength, type Sections, uncompressedLength, writeReply } from "./writer.ts";

@@ -7,6 +7,7 @@
 
 import { encodeFrames, type FrameReader, readFrame, takeFrame } from "../../core/dns/frames.ts";
 import { headerBytes } from "../../core/dns/packets.ts";
+import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import { descriptorsRemedy } from "../../core/limits/descriptors.ts";
 import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import { SharedTurns } from "../../core/limits/turns.ts";
@@ -18,8 +19,7 @@ import {
   unauthenticatedSlotsOf,
 } from "../../core/limits/unauthenticated.ts";
 import type { ByteStream, Clock, Logger, Metrics } from "../../core/ports/mod.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
-import { AgentError, messageOf } from "../../core/types/errors.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import type { WarningSink } from "../../core/warnings/warnings.ts";
 
 /** In milliseconds. A connection is closed if it sends no complete question within this time. */

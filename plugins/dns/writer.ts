@@ -7,8 +7,8 @@
  */
 
 import { allocateSendBuffer, headerBytes, labelBytesMax, readUint16 } from "../../core/dns/packets.ts";
-import { type Bytes, utf8BinaryString } from "../../core/types/bytes.ts";
-import { assert, unreachable } from "../../core/types/errors.ts";
+import { assert, unreachable } from "../../core/errors/errors.ts";
+import { type Bytes, utf8BinaryString } from "../../core/values/bytes.ts";
 import { type DnsQuery, type Edns, messageBytesMax } from "./message.ts";
 import { type DnsRecord, type OwnerName, recordType, recordTypes } from "./records.ts";
 

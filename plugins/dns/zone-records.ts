@@ -2,9 +2,10 @@
  * Checks the records that a plugin returns. `dns-packet` checks nothing itself: it would encode the
  * A record "foo" as some address.
  */
+
+import { unreachable } from "../../core/errors/errors.ts";
 import { parseSocketIp } from "../../core/go/ip.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
-import { unreachable } from "../../core/types/errors.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import { boolean, integer, listOf, oneOf, parseFields, type Rule, rule, string } from "../../core/values/rules.ts";
 import { encodeRecordData, encodeTxt } from "./message.ts";
 import { isDomainName, splitName } from "./names.ts";

@@ -14,14 +14,14 @@
 import { METHOD_NAME_ALL } from "hono/router";
 import { RegExpRouter } from "hono/router/reg-exp-router";
 import type { AgentConfig } from "../../core/config/config.ts";
+import { AgentError, hasErrorCode } from "../../core/errors/errors.ts";
 import { escapePath } from "../../core/go/url.ts";
 import { cancelledResponse, type DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
-import type { AuditDetails } from "../../core/types/audit.ts";
 import type { BuildFlags } from "../../core/types/build-flags.ts";
-import { copyOfText, utf8, utf8BinaryString } from "../../core/types/bytes.ts";
-import { AgentError, hasErrorCode } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import type { AuditDetails } from "../../core/values/audit.ts";
+import { copyOfText, utf8, utf8BinaryString } from "../../core/values/bytes.ts";
 import { callerOf, isEndpointBlocked, isWriteAllowedFrom, permissionFor, streamWhileAuthorized } from "./access.ts";
 import type { ApiContext } from "./context.ts";
 import { FetchRequest, fromResponse, toResponse } from "./fetch-request.ts";

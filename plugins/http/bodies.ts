@@ -35,8 +35,8 @@ import {
   struct,
 } from "../../core/go/json-decode.ts";
 import { jsonReader } from "../../core/schema/read.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
 import type { StringMap } from "../../core/types/json.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import { goFieldsOfShape, proxyConfigGoType } from "./registration/go-types.ts";
 import { HttpError } from "./reply.ts";
 import type { HttpRequest } from "./route.ts";

@@ -4,7 +4,7 @@
  */
 import { type ByteTransform, pipeThrough } from "../../core/codec/byte-transform.ts";
 import type { Compression } from "../../core/ports/compression.ts";
-import { type Bytes, concat } from "../../core/types/bytes.ts";
+import { type Bytes, concat } from "../../core/values/bytes.ts";
 import type { HttpReply } from "./route.ts";
 
 /** A body that many replies share. */

@@ -1,10 +1,10 @@
 /** Runs the Hono middleware of plugins, and converts requests for the plugins' handlers. */
 import { Hono, type MiddlewareHandler } from "hono";
+import { messageOf } from "../../core/errors/errors.ts";
 import { escapePath } from "../../core/go/url.ts";
 import type { ExtensionPoint } from "../../core/plugin/plugin.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
-import { messageOf } from "../../core/types/errors.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import type { ApiContext } from "./context.ts";
 import { fromResponse, toResponse } from "./fetch-request.ts";
 import { gzipIfAccepted } from "./gzip.ts";

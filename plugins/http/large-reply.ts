@@ -3,7 +3,7 @@
 import { singleTurnBytesMax } from "../../core/limits/work-limits.ts";
 import type { Compression } from "../../core/ports/compression.ts";
 import type { Transfer } from "../../core/time/transfer.ts";
-import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";
+import { type Bytes, concat, emptyBytes } from "../../core/values/bytes.ts";
 import { acceptsGzip } from "./gzip.ts";
 import type { HttpReply, HttpRequest } from "./route.ts";
 

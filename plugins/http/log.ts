@@ -1,11 +1,11 @@
 /** Writes requests to the log. */
 
+import { AgentError, type ErrorCode, messageOf } from "../../core/errors/errors.ts";
 import { formatDuration } from "../../core/go/duration.ts";
 import { redactTokenParameter } from "../../core/go/http-url.ts";
 import type { RefusalLog } from "../../core/limits/refusal-log.ts";
 import { isRequestLimitError } from "../../core/limits/request-limit-errors.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
-import { AgentError, type ErrorCode, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { HttpError } from "./reply.ts";
 

@@ -1,8 +1,8 @@
 /** Reports every HTTP request to the agent, for the audit log and for tracing load. */
 import type { RequestsApi } from "../../core/api/requests.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
-import { type AuditDetails, shortId } from "../../core/types/audit.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { type AuditDetails, shortId } from "../../core/values/audit.ts";
 import { isReadMethod } from "./access.ts";
 import { parseQueryString } from "./query-string.ts";
 import { inProcessAddress, type Route } from "./route.ts";

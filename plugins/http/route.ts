@@ -5,9 +5,9 @@ import type { GoType } from "../../core/go/json-decode.ts";
 import type { ExtensionPoint } from "../../core/plugin/plugin.ts";
 import type { DirectRequest, DirectResponse } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
-import type { AuditDetails } from "../../core/types/audit.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
+import type { AuditDetails } from "../../core/values/audit.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import type { QueryValues } from "./query-string.ts";
 
 export type Method = "GET" | "PUT" | "POST" | "DELETE" | "PATCH";

@@ -24,10 +24,10 @@ import type {
   ServiceFields,
   ServiceRecord,
 } from "../../core/catalog/model/records.ts";
+import { unreachable } from "../../core/errors/errors.ts";
 import { jsonArray, jsonBase64, jsonListFieldParts, jsonString, jsonStringMap } from "../../core/go/json-write.ts";
 import { jsonWriter } from "../../core/schema/write-json.ts";
 import type { Coordinate } from "../../core/types/coordinate.ts";
-import { unreachable } from "../../core/types/errors.ts";
 
 /**
  * How an empty list is written: most replies have `[]`, and transactions and the UI have `null`.

@@ -12,7 +12,7 @@ import type { QueryKind, ResultItemOf } from "../../core/catalog/model/queries.t
 import { type JsonListEncoding, type JsonTextParts, jsonArrayPieces, jsonObjectPieces } from "../../core/go/json-write.ts";
 import { finish, type Steps } from "../../core/limits/steps.ts";
 import type { Compression } from "../../core/ports/compression.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import { cacheHeaders } from "./cache.ts";
 import type { SharedBody } from "./gzip.ts";
 import { largeReply } from "./large-reply.ts";

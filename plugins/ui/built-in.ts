@@ -2,7 +2,7 @@
  * Serves the embedded page. Its files lie under "~VERSION/", which is no datacenter's name, and
  * may be cached forever. Every other path gets the HTML document.
  */
-import { type Bytes, fromBase64, utf8 } from "../../core/types/bytes.ts";
+import { type Bytes, fromBase64, utf8 } from "../../core/values/bytes.ts";
 import { acceptsGzip, type HttpReply } from "../http/internal.ts";
 import { type Bundle, bundle } from "./bundle.ts";
 import type { PageConfig } from "./facts.ts";

@@ -2,8 +2,9 @@
  * The web UI's page for any HTTP server that also answers under /v1/, and the rules by which it
  * rates a cluster. Neither needs an agent.
  */
+
+import { assert } from "../../core/errors/errors.ts";
 import type { BuildFlags } from "../../core/types/build-flags.ts";
-import { assert } from "../../core/types/errors.ts";
 import type { PageConfig } from "./facts.ts";
 import { type PageRoute, pageRoute } from "./replies.ts";
 

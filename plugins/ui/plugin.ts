@@ -10,9 +10,10 @@
  * every string as text, and need no `eval`, so the content security policy can be strict. They also
  * need no compiler but esbuild, which builds the agent anyway.
  */
+
+import { AgentError } from "../../core/errors/errors.ts";
 import type { InternalPlugin } from "../../core/plugin/plugin.ts";
 import type { Host } from "../../core/ports/host.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import { httpRoutes } from "../http/extension.ts";
 import { consoleRoute } from "./extension.ts";
 import { fileReply, type PageRoute, pageRoute, plainErrorReply } from "./replies.ts";

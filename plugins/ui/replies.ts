@@ -1,5 +1,5 @@
 /** The parts that the built-in page and `ui_dir` share. */
-import { type Bytes, utf8 } from "../../core/types/bytes.ts";
+import { type Bytes, utf8 } from "../../core/values/bytes.ts";
 import type { HttpReply, HttpRequest, Route } from "../http/extension.ts";
 
 export type PageRequest = Pick<HttpRequest, "method" | "rest" | "target" | "header">;

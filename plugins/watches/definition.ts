@@ -2,8 +2,9 @@
  * One element of `watches` in an agent's configuration: what to follow, and which handler to call.
  * Error texts are those of Consul 1.8.7.
  */
+
+import { messageOf } from "../../core/errors/errors.ts";
 import { parseDuration } from "../../core/go/duration.ts";
-import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { formatGoValue, invalidWatchError, type RawParameters, WatchParameters } from "./parameters.ts";
 import { type WatchQuery, watchQuery } from "./query.ts";

@@ -2,13 +2,14 @@
  * Calls the handler of a watch with each new state. The handler is a program that reads the state
  * from its standard input, or a URL that receives it. Failures are logged; nothing here rejects.
  */
+
+import { messageOf, unreachable } from "../../core/errors/errors.ts";
 import { jsonInInsertionOrder } from "../../core/go/json-write.ts";
 import type { HttpClient, Logger, ProcessRunner } from "../../core/ports/mod.ts";
 import type { CommandLine, ProcessResult } from "../../core/ports/process-runner.ts";
-import { type Bytes, text, utf8 } from "../../core/types/bytes.ts";
 import type { Cancel } from "../../core/types/cancel.ts";
-import { messageOf, unreachable } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { type Bytes, text, utf8 } from "../../core/values/bytes.ts";
 import type { HttpHandlerConfig, WatchHandler } from "./definition.ts";
 import type { WatchUpdate } from "./watch.ts";
 

@@ -2,8 +2,9 @@
  * The parameters of a watch. Its parser takes them one after the other; error texts are those of
  * Consul 1.8.
  */
+
+import { AgentError } from "../../core/errors/errors.ts";
 import { goQuote } from "../../core/go/text.ts";
-import { AgentError } from "../../core/types/errors.ts";
 
 export type RawParameters = Readonly<Record<string, unknown>>;
 

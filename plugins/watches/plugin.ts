@@ -13,9 +13,9 @@
  * in memory.
  */
 import type { AgentConfig } from "../../core/config/config.ts";
+import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
-import { AgentError, messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { type InProcessHttpApi, inProcessHttpApiPoint } from "../http/internal.ts";
 import { parseWatchDefinition, type WatchDefinition } from "./definition.ts";

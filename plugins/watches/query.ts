@@ -3,9 +3,10 @@
  * package api/watch does.
  */
 import { parseChangeKinds, parseStartPosition } from "../../core/catalog/model/changes.ts";
+import { messageOf } from "../../core/errors/errors.ts";
 import type { QueryParameters } from "../../core/go/url.ts";
-import { messageOf } from "../../core/types/errors.ts";
-import { type ExactJson, isObject } from "../../core/types/json.ts";
+import type { ExactJson } from "../../core/types/json.ts";
+import { isObject } from "../../core/values/json.ts";
 import { invalidWatchError, type WatchParameters } from "./parameters.ts";
 import { watchOutputConverters } from "./shapes.ts";
 

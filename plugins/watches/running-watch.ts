@@ -1,11 +1,11 @@
 /** One configured watch: queries the agent's own API and calls its handler, one call at a time. */
 
+import { messageOf } from "../../core/errors/errors.ts";
 import { formatDuration } from "../../core/go/duration.ts";
 import { encodeQuery, escapeExactPath, type QueryParameters } from "../../core/go/url.ts";
 import type { Clock, Logger } from "../../core/ports/mod.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
-import { emptyBytes } from "../../core/types/bytes.ts";
-import { messageOf } from "../../core/types/errors.ts";
+import { emptyBytes } from "../../core/values/bytes.ts";
 import type { WarningSink } from "../../core/warnings/warnings.ts";
 import type { InProcessHttpApi } from "../http/internal.ts";
 import type { WatchDefinition } from "./definition.ts";

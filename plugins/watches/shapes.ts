@@ -19,7 +19,8 @@ import {
   zeroOf,
 } from "../../core/schema/schema.ts";
 import { mapFields, shapeVariant } from "../../core/schema/table.ts";
-import { type ExactJson, isObject, isZeroValue, type Json } from "../../core/types/json.ts";
+import type { ExactJson, Json } from "../../core/types/json.ts";
+import { isObject, isZeroValue } from "../../core/values/json.ts";
 
 const allShown = (fields: StructShape["fields"]) => struct(mapFields(struct(fields), emitEmpty));
 

@@ -66,7 +66,7 @@ module.exports = {
         path: "^adapters/(?!compose/|plugin/|edge/|storage/|client/fetch/|client/mesh/)([^/]+)/(?!commands\\.ts|main\\.ts|cli\\.ts|build-check\\.ts|embed\\.ts)",
       },
       {
-        path: "^(core/(?!ports/|types/|values/|warnings/|limits/|codec/|time/|go/|dns/|version[.]ts)|plugins/|adapters/(?!$1/|shared/|node-api/))",
+        path: "^(core/(?!ports/|types/|errors/|values/|warnings/|limits/|codec/|time/|go/|dns/|version[.]ts)|plugins/|adapters/(?!$1/|shared/|node-api/))",
       },
     ),
     rule("the page's base imports only lower parts", { path: `${page}base/` }, { path: `${page}(?!base/)` }),
@@ -94,7 +94,7 @@ module.exports = {
       {
         path: "^core/",
         pathNot:
-          "^core/(agent/extension[.]ts|agent/internal[.]ts|acl|api|plugin|catalog|config|connect|schema|go|hcl|codec|dns|ports|types|values|limits|warnings|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
+          "^core/(agent/extension[.]ts|agent/internal[.]ts|acl|api|plugin|catalog|config|connect|schema|go|hcl|codec|dns|ports|types|errors|values|limits|warnings|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
       },
     ),
     rule(

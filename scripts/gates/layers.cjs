@@ -24,6 +24,7 @@ const optional = [...builtInFeatures, ...publicOnly];
 const layers = {
   base: [
     ["core/types", "core/version.ts", "core/globals.d.ts"],
+    ["core/errors"],
     ["core/values"],
     ["core/ports/clock.ts", "core/ports/memory.ts", "core/ports/telemetry.ts"],
     ["core/warnings"],

@@ -6,7 +6,7 @@ import { runGrpc, runHttp2Ping, runSecureTcp } from "../../core/agent/checks/con
 import type { CheckDefinition } from "../../core/config/definitions/definitions.ts";
 import type { ByteStream, TlsOptions } from "../../core/ports/streams.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
-import { type Bytes, fromHex, toHex, utf8 } from "../../core/types/bytes.ts";
+import { type Bytes, fromHex, toHex, utf8 } from "../../core/values/bytes.ts";
 import { ample } from "../contract/subject.ts";
 import { noCheck } from "../core/agent/checks/script.ts";
 import { assert, describe, it } from "../support/harness.ts";

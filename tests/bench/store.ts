@@ -25,7 +25,7 @@ import { restoreChunkBytesMax } from "../../core/catalog/snapshot/restore.ts";
 import { decodeZeroCopy, encode } from "../../core/codec/cbor.ts";
 import { noMetrics } from "../../core/ports/telemetry.ts";
 import { captureFsmSnapshot } from "../../core/raft/snapshot-transfer.ts";
-import { concat } from "../../core/types/bytes.ts";
+import { concat } from "../../core/values/bytes.ts";
 import { silent } from "../support/raft-driver.ts";
 
 const keys = Number(process.argv[2] ?? 1_000_000);

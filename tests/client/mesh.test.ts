@@ -7,7 +7,7 @@ import { createTls } from "../../adapters/node-api/tls/tls.ts";
 import { certificates } from "../../adapters/shared/crypto/certificates.ts";
 import { readResponseHead } from "../../adapters/shared/http/http-message.ts";
 import { ByteReader } from "../../core/codec/byte-reader.ts";
-import { text, utf8 } from "../../core/types/bytes.ts";
+import { text, utf8 } from "../../core/values/bytes.ts";
 import { leafSubjectNames } from "../../plugins/connect/ca/names.ts";
 import { connectOf } from "../support/connect.ts";
 import { createAgent } from "../support/embedded.ts";

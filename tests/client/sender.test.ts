@@ -11,7 +11,7 @@ import type { Destination } from "../../adapters/client/fetch/sending.ts";
 import type { InstanceTlsOptions } from "../../adapters/client/fetch/types.ts";
 import { createClient } from "../../adapters/client/mesh/fetch.ts";
 import { createSocketSender } from "../../adapters/client/mesh/sender.ts";
-import { text, utf8 } from "../../core/types/bytes.ts";
+import { text, utf8 } from "../../core/values/bytes.ts";
 import { testAuthority } from "../support/certificates.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { flag, frame, framesIn, frameType, preface, word } from "../support/http2-peer.ts";

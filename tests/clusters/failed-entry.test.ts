@@ -5,7 +5,7 @@ import { openStorage } from "../../adapters/node-api/storage/storage.ts";
 import { createClock } from "../../adapters/node-api/system/clock.ts";
 import { encode } from "../../core/codec/cbor.ts";
 import { entryCommand } from "../../core/raft/messages.ts";
-import { utf8 } from "../../core/types/bytes.ts";
+import { utf8 } from "../../core/values/bytes.ts";
 import { Group, type Server, write } from "../support/group.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";

@@ -3,7 +3,7 @@ import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { type SnapshotTarget, snapshotTargets } from "../../core/agent/extension.ts";
 import { AgentError, type Bytes, type InternalPlugin } from "../../core/plugin/mod.ts";
-import { piecesOf, readWhole } from "../../core/types/bytes.ts";
+import { piecesOf, readWhole } from "../../core/values/bytes.ts";
 import type { SnapshotSchedule } from "../../plugins/ui/rules/backup.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";

@@ -7,7 +7,7 @@ import { after, type TestContext } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { AwsClient } from "aws4fetch";
 import { createRuntime } from "../../adapters/node/runtime.ts";
-import { equalBytes, piecesOf, readWhole } from "../../core/types/bytes.ts";
+import { equalBytes, piecesOf, readWhole } from "../../core/values/bytes.ts";
 import { folderTarget } from "../../plugins/snapshot-schedule/folder.ts";
 import { s3Target } from "../../plugins/snapshot-schedule/s3.ts";
 import { parseSettings, type Settings } from "../../plugins/snapshot-schedule/settings.ts";

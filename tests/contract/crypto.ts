@@ -1,5 +1,5 @@
 import { uuid } from "../../core/ports/crypto.ts";
-import { fromHex, toHex, utf8 } from "../../core/types/bytes.ts";
+import { fromHex, toHex, utf8 } from "../../core/values/bytes.ts";
 import { assert, describe } from "../support/harness.ts";
 import { claim, pattern, type Subject } from "./subject.ts";
 

@@ -1,3 +1,4 @@
+import { unlessCancelled } from "../../core/errors/cancellation.ts";
 import {
   cancelledResponse,
   type DirectRequest,
@@ -7,8 +8,7 @@ import {
 } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
-import { text, utf8 } from "../../core/types/bytes.ts";
-import { unlessCancelled } from "../../core/types/cancel.ts";
+import { text, utf8 } from "../../core/values/bytes.ts";
 import { assert, describe } from "../support/harness.ts";
 import { fc } from "../support/property.ts";
 import { tlsOptions } from "./certificates.ts";

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { delimiter, join } from "node:path";
 import type { CommandLine, ProcessCommand, ProcessResult } from "../../core/ports/process-runner.ts";
-import { text, utf8 } from "../../core/types/bytes.ts";
+import { text, utf8 } from "../../core/values/bytes.ts";
 import { script, scriptLine } from "../support/child-script.ts";
 import { assert, describe, itExceptOn } from "../support/harness.ts";
 import { temporaryFolder } from "../support/system.ts";

@@ -1,5 +1,5 @@
 import type { ByteStream, SecureStream, TlsOptions } from "../../core/ports/streams.ts";
-import { concat, text, utf8 } from "../../core/types/bytes.ts";
+import { concat, text, utf8 } from "../../core/values/bytes.ts";
 import { assert, describe } from "../support/harness.ts";
 import { oddNames, tlsOptions } from "./certificates.ts";
 import { pair, readAll } from "./streams.ts";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkDefinition } from "../../core/config/definitions/defaults.ts";
 import type { InternalPlugin } from "../../core/plugin/plugin.ts";
-import { utf8 } from "../../core/types/bytes.ts";
+import { utf8 } from "../../core/values/bytes.ts";
 import { httpRoutes } from "../../plugins/http/extension.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";

@@ -10,7 +10,7 @@ import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { formatCode, parseCode } from "../../core/acl/join-code.ts";
 import { createCode, sealGrantForRendezvous } from "../../core/acl/join-code-exchange.ts";
 import { defaultJoinCodeLimits, type JoinCodeLimits, type ListedJoinCode } from "../../core/catalog/model/join-code-records.ts";
-import { toHex } from "../../core/types/bytes.ts";
+import { toHex } from "../../core/values/bytes.ts";
 import { createRendezvous, memoryStorage } from "../../plugins/auto-join/rendezvous/extension.ts";
 import { createAgent } from "../support/embedded.ts";
 import { freePorts } from "../support/free-ports.ts";

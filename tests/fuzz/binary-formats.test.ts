@@ -22,7 +22,7 @@ import { decodeSerf, decodeState } from "../../core/serf/wire.ts";
 import { Keyring } from "../../core/swim/keyring.ts";
 import { openPacket } from "../../core/swim/packets.ts";
 import { readStream } from "../../core/swim/streams.ts";
-import { type Bytes, concat, piecesOf } from "../../core/types/bytes.ts";
+import { type Bytes, concat, piecesOf } from "../../core/values/bytes.ts";
 import { eventDescriptor } from "../../plugins/grpc/messages.ts";
 import { decodeMessage, type MessageDescriptor } from "../../plugins/grpc/protobuf.ts";
 import { bytesOf as fromHex, platformCrypto, vectors } from "../core/swim/support.ts";

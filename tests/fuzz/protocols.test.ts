@@ -11,7 +11,7 @@ import { readFrame } from "../../core/dns/frames.ts";
 import { decodeDnsMessage } from "../../core/dns/read-message.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { YamuxSession } from "../../core/rpc/yamux.ts";
-import { type Bytes, concat, emptyBytes } from "../../core/types/bytes.ts";
+import { type Bytes, concat, emptyBytes } from "../../core/values/bytes.ts";
 import { decodeQuery, decodeUpstream } from "../../plugins/dns/message.ts";
 import { messagesOf } from "../../plugins/grpc/grpc.ts";
 import { sourceInPieces } from "../support/copies.ts";

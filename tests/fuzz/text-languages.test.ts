@@ -20,7 +20,7 @@ import { compileRegex } from "../../core/go/regexp.ts";
 import { filterBudget } from "../../core/limits/step-budget.ts";
 import { finish } from "../../core/limits/steps.ts";
 import { policyCharactersMax, queryRegexpLengthMax, regexpLengthMax } from "../../core/limits/work-limits.ts";
-import { utf8 } from "../../core/types/bytes.ts";
+import { utf8 } from "../../core/values/bytes.ts";
 import { checkRule } from "../../plugins/acl/login/binding.ts";
 import { claimSelectorFields } from "../../plugins/acl/login/claims.ts";
 import { assert, describe, it } from "../support/harness.ts";

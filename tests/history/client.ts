@@ -1,7 +1,7 @@
 /** The client of one process at one agent. It sends each request once, and records the outcome. */
 import http from "node:http";
 import { addAbortSignal } from "node:stream";
-import { messageOf } from "../../core/types/errors.ts";
+import { messageOf } from "../../core/errors/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { lookUp } from "../support/dns.ts";
 import { notCarriedOut } from "../support/load.ts";

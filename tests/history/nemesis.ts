@@ -8,8 +8,8 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import { unreachable } from "../../core/errors/errors.ts";
 import { type Random, randomBetween, shuffle } from "../../core/ports/random.ts";
-import { unreachable } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { Client, nothing, send } from "./client.ts";
 import type { Cluster, Node } from "./cluster.ts";

@@ -2,8 +2,8 @@
 import { after, before } from "node:test";
 import { normalizeResourceName, type Permission } from "../../core/acl/authorizer.ts";
 import { parseRules } from "../../core/acl/rules.ts";
+import { messageOf } from "../../core/errors/errors.ts";
 import { finish } from "../../core/limits/steps.ts";
-import { messageOf } from "../../core/types/errors.ts";
 import { authorizationRequestOf } from "../../plugins/acl/authorization.ts";
 import { callerWith, grantsWith } from "../support/acl-grants.ts";
 import { damaged, permissions, policyTexts } from "../support/acl-rules.ts";

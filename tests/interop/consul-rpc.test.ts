@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { Value } from "../../core/codec/msgpack.ts";
 import { RpcClient } from "../../core/rpc/client.ts";
 import { createRpcServer, type RpcHandler } from "../../core/rpc/server.ts";
-import { text } from "../../core/types/bytes.ts";
+import { text } from "../../core/values/bytes.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";

@@ -5,9 +5,9 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createRuntime } from "../../adapters/node/runtime.ts";
+import { messageOf } from "../../core/errors/errors.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { callOnce } from "../../core/rpc/client.ts";
-import { messageOf } from "../../core/types/errors.ts";
 import { entries } from "../../plugins/cli/command-table.ts";
 import { aclConfig } from "../support/acl.ts";
 import { createAgent } from "../support/embedded.ts";

@@ -14,7 +14,7 @@ import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { datacentersCall } from "../../core/endpoints/catalog.ts";
 import { leaderCall, peersCall } from "../../core/endpoints/status.ts";
 import type { Runtime, Storage } from "../../core/ports/mod.ts";
-import { text, utf8 } from "../../core/types/bytes.ts";
+import { text, utf8 } from "../../core/values/bytes.ts";
 import { noWarnings } from "../../core/warnings/warnings.ts";
 import { testConfig } from "../core/endpoints/rpc-pair.ts";
 import { FakeHost } from "../support/fake-host.ts";

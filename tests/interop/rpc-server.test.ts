@@ -11,7 +11,7 @@ import { disabledAclApi } from "../../core/api/acl.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import { rpcEndpoints } from "../../core/endpoints/endpoints.ts";
 import { createRpcServer } from "../../core/rpc/server.ts";
-import { utf8 } from "../../core/types/bytes.ts";
+import { utf8 } from "../../core/values/bytes.ts";
 import { catalogOnly, catalogStore, cluster, testConfig } from "../core/endpoints/rpc-pair.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NodeFileStore } from "../../adapters/node-api/storage/files.ts";
 import { Keyring } from "../../core/swim/keyring.ts";
-import { fromBase64, text, utf8 } from "../../core/types/bytes.ts";
+import { fromBase64, text, utf8 } from "../../core/values/bytes.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { eventually, findPeer, freePort, type Peer, runPeer, startPeer } from "./peers.ts";

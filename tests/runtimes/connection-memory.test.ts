@@ -12,7 +12,7 @@ import type { ByteStream } from "../../core/ports/streams.ts";
 import { RpcClient } from "../../core/rpc/client.ts";
 import { firstByte } from "../../core/rpc/first-byte.ts";
 import { createRpcServer, type RpcHandler } from "../../core/rpc/server.ts";
-import { concat, text, utf8 } from "../../core/types/bytes.ts";
+import { concat, text, utf8 } from "../../core/values/bytes.ts";
 import { tlsOptions } from "../contract/certificates.ts";
 import { ample, deferred } from "../contract/subject.ts";
 import { assert, type Cleanup, describe, itWithCleanup as it } from "../support/harness.ts";

@@ -6,7 +6,7 @@ import { createHttpServer } from "../../adapters/node-api/http/http-server.ts";
 import { ConnectionAdmission } from "../../adapters/node-api/net/admission.ts";
 import { createClock } from "../../adapters/node-api/system/clock.ts";
 import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
-import { emptyBytes } from "../../core/types/bytes.ts";
+import { emptyBytes } from "../../core/values/bytes.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
 import { name } from "../support/this-runtime.ts";

@@ -16,7 +16,7 @@ import { createTls } from "../../adapters/node-api/tls/tls.ts";
 import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
-import { text, utf8 } from "../../core/types/bytes.ts";
+import { text, utf8 } from "../../core/values/bytes.ts";
 import { tlsOptions } from "../contract/certificates.ts";
 import { ample } from "../contract/subject.ts";
 import { assert, describe, it } from "../support/harness.ts";

@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { streamsPerConnectionMax } from "../../adapters/node-api/http/http-server.ts";
 import type { DirectRequest, DirectResponse, HttpServeOptions } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
-import { emptyBytes, readWhole, text, utf8 } from "../../core/types/bytes.ts";
+import { emptyBytes, readWhole, text, utf8 } from "../../core/values/bytes.ts";
 import { tlsOptions } from "../contract/certificates.ts";
 import { readAll } from "../contract/streams.ts";
 import { ample, deferred, pattern } from "../contract/subject.ts";

@@ -6,7 +6,7 @@ import { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { PauseAwareClock } from "../../core/time/pause-aware-clock.ts";
-import { text, utf8 } from "../../core/types/bytes.ts";
+import { text, utf8 } from "../../core/values/bytes.ts";
 import { tlsOptions } from "../contract/certificates.ts";
 import { ample } from "../contract/subject.ts";
 import { assert, itWithCleanup as it } from "../support/harness.ts";

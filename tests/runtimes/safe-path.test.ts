@@ -12,7 +12,7 @@ import { NodeFileStore } from "../../adapters/node-api/storage/files.ts";
 import { createClock } from "../../adapters/node-api/system/clock.ts";
 import { ExhaustionRetrier } from "../../adapters/node-api/system/resource-exhaustion.ts";
 import { withSafeName, withSafeOpen, withSafeSocket, withSafeTarget } from "../../adapters/node-api/system/safe-path.ts";
-import { text, utf8 } from "../../core/types/bytes.ts";
+import { text, utf8 } from "../../core/values/bytes.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { createDirectories, needsWeakUser, weakUser } from "../support/weak-user.ts";
 

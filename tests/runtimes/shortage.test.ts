@@ -4,8 +4,8 @@ import { createRuntime as createBunRuntime } from "../../adapters/bun/runtime.ts
 import { createRuntime as createDenoRuntime } from "../../adapters/deno/runtime.ts";
 import { createRuntime as createNodeRuntime } from "../../adapters/node/runtime.ts";
 import type { Address } from "../../core/ports/net.ts";
-import { text, utf8 } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { text, utf8 } from "../../core/values/bytes.ts";
 import { ample } from "../contract/subject.ts";
 import { assert, describe, itExceptOn } from "../support/harness.ts";
 

@@ -20,7 +20,7 @@ import { type Address, type ByteStream, formatAddress, type TlsOptions } from ".
 import { callOnce } from "../../core/rpc/client.ts";
 import { firstByte } from "../../core/rpc/first-byte.ts";
 import { AgentTls } from "../../core/tls/tls.ts";
-import { text, utf8 } from "../../core/types/bytes.ts";
+import { text, utf8 } from "../../core/values/bytes.ts";
 import { noWarnings } from "../../core/warnings/warnings.ts";
 import { readAll } from "../contract/streams.ts";
 import { testAuthority } from "../support/certificates.ts";

@@ -6,8 +6,8 @@
 
 import type { Agent } from "../../core/agent/agent.ts";
 import { randomBelow, randomBetween } from "../../core/ports/random.ts";
-import { text } from "../../core/types/bytes.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { text } from "../../core/values/bytes.ts";
 import { describeOperation } from "../simulator/checkers/history.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { World } from "../simulator/world.ts";

@@ -23,15 +23,15 @@ import { mayJoinCluster } from "../../core/agent/leader/autopilot.ts";
 import { decodeRequest, encodeRequest } from "../../core/agent/server/peer-requests.ts";
 import type { Member } from "../../core/api/cluster.ts";
 import { decode, encode } from "../../core/codec/cbor.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import { type Random, randomBelow, randomBetween, shuffle } from "../../core/ports/random.ts";
 import type { FileStore } from "../../core/ports/storage.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import type { RaftServer } from "../../core/raft/messages.ts";
 import { majority } from "../../core/raft/quorum.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import type { Millis, NodeId } from "../../core/types/ids.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import { World } from "../simulator/world.ts";
 import type { Catch } from "./mutants.ts";
 

@@ -4,7 +4,7 @@ import { encodeReport } from "../../core/agent/cluster-warnings/report.ts";
 import { consulProtocolVersions } from "../../core/serf/config.ts";
 import { encodeSerf, encodeTags } from "../../core/serf/wire.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import { catalogSyncFailing, serversUnreachable } from "../../core/warnings/network.ts";
 import type { WarningType } from "../../core/warnings/warnings.ts";
 import { assert, describe, it } from "../support/harness.ts";

@@ -2,8 +2,9 @@
  * A server is copied while the network is partitioned, and clients write on both sides. If the copy
  * is stopped in time, no acknowledged write is lost. Otherwise one history must stop its servers.
  */
+
+import { messageOf } from "../../core/errors/errors.ts";
 import { type Random, randomBelow, randomBetween, shuffle } from "../../core/ports/random.ts";
-import { messageOf } from "../../core/types/errors.ts";
 import { eventually, get, put, sleep } from "./agent-swarm.ts";
 import { Datacenter, type Machine } from "./identity-swarm.ts";
 import type { Catch } from "./mutants.ts";

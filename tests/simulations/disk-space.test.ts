@@ -2,8 +2,8 @@
 import type { Agent } from "../../core/agent/agent.ts";
 import type { Command } from "../../core/catalog/model/commands.ts";
 import { encodeRowFrames, encodeSnapshotFrame, snapshotMagic, snapshotVersion } from "../../core/catalog/snapshot/snapshot.ts";
-import { concat, emptyBytes, utf8 } from "../../core/types/bytes.ts";
-import { AgentError } from "../../core/types/errors.ts";
+import { AgentError } from "../../core/errors/errors.ts";
+import { concat, emptyBytes, utf8 } from "../../core/values/bytes.ts";
 import { assert, it } from "../support/harness.ts";
 import { createSession, eventually, put, sleep } from "./agent-swarm.ts";
 import { Datacenter, type Machine } from "./identity-swarm.ts";

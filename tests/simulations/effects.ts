@@ -14,11 +14,11 @@ import { type Command, type TxnKvVerb, type TxnOp, txnOpsMax } from "../../core/
 import { restoreChunkBytesMax } from "../../core/catalog/snapshot/restore.ts";
 import { defaultCaConfiguration } from "../../core/connect/ca-settings.ts";
 import { createIntentionEnd } from "../../core/connect/intentions.ts";
+import { assert } from "../../core/errors/errors.ts";
 import { writeTxnTreesMax } from "../../core/limits/work-limits.ts";
 import { noMetrics } from "../../core/ports/telemetry.ts";
 import { entryCommand } from "../../core/raft/messages.ts";
-import { type Bytes, concat, emptyBytes, utf8 } from "../../core/types/bytes.ts";
-import { assert } from "../../core/types/errors.ts";
+import { type Bytes, concat, emptyBytes, utf8 } from "../../core/values/bytes.ts";
 import { putToken, tokenOf } from "../support/acl-records.ts";
 import { putDefaults, putIntention, putQuery } from "../support/routing-records.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";

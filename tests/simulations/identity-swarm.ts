@@ -5,13 +5,13 @@
 
 import type { Agent } from "../../core/agent/agent.ts";
 import type { Member } from "../../core/api/cluster.ts";
+import { messageOf } from "../../core/errors/errors.ts";
 import { parseIp } from "../../core/go/ip.ts";
 import { type Random, randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { consulProtocolVersions } from "../../core/serf/config.ts";
 import { encodeSerf, encodeTags } from "../../core/serf/wire.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
-import { messageOf } from "../../core/types/errors.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { World } from "../simulator/world.ts";
 import { eventually, put, sleep, startAgent } from "./agent-swarm.ts";

@@ -2,11 +2,11 @@
 import type { Agent } from "../../core/agent/agent.ts";
 import { ServerWarnings } from "../../core/agent/client/server-warnings.ts";
 import { ClientRpcStack } from "../../core/agent/client/servers.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import { type Address, type ByteStream, formatAddress, type Runtime } from "../../core/ports/mod.ts";
 import { consulProtocolVersions } from "../../core/serf/config.ts";
 import { encodeTags } from "../../core/serf/wire.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
-import { AgentError } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { type Warning, Warnings } from "../../core/warnings/warnings.ts";
 import type { SimHost } from "../simulator/host.ts";

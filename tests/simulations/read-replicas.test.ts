@@ -3,7 +3,7 @@ import { parseIp } from "../../core/go/ip.ts";
 import { consulProtocolVersions } from "../../core/serf/config.ts";
 import { encodeTags } from "../../core/serf/wire.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { eventually, get, put, sleep } from "./agent-swarm.ts";
 import { Datacenter, groupOf, type Machine } from "./identity-swarm.ts";

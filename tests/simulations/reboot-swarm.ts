@@ -6,11 +6,11 @@
 import type { Agent } from "../../core/agent/agent.ts";
 import { serfHealth } from "../../core/catalog/model/check-ids.ts";
 import type { NewSession } from "../../core/catalog/model/commands.ts";
+import { messageOf } from "../../core/errors/errors.ts";
 import { uuid } from "../../core/ports/crypto.ts";
 import { randomBelow, randomBetween, shuffle } from "../../core/ports/random.ts";
-import { emptyBytes } from "../../core/types/bytes.ts";
-import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { emptyBytes } from "../../core/values/bytes.ts";
 import { SimDisk } from "../simulator/disk.ts";
 import { eventually, sleep } from "./agent-swarm.ts";
 import { Datacenter, type Machine } from "./identity-swarm.ts";

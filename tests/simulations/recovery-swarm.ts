@@ -3,7 +3,7 @@
  * succeeds within a bound, with no action by a person. Three or five servers and a client agent get
  * one or two of the faults of recovery-faults.ts, while the client agent writes.
  */
-import { messageOf } from "../../core/types/errors.ts";
+import { messageOf } from "../../core/errors/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { World } from "../simulator/world.ts";
 import { eventually, get, put, sleep } from "./agent-swarm.ts";

@@ -13,11 +13,11 @@
  */
 
 import { checkDefinition } from "../../core/config/definitions/defaults.ts";
+import { messageOf } from "../../core/errors/errors.ts";
 import { pauseAwareClock } from "../../core/ports/clock.ts";
 import { type Random, randomBelow, randomBetween } from "../../core/ports/random.ts";
-import { utf8 } from "../../core/types/bytes.ts";
-import { messageOf } from "../../core/types/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { utf8 } from "../../core/values/bytes.ts";
 import { check, Violation } from "../simulator/checkers/violation.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { eventually, put, sleep } from "./agent-swarm.ts";

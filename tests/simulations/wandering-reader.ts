@@ -4,7 +4,7 @@ import type { AgentApi } from "../../core/api/agent.ts";
 import type { Change } from "../../core/catalog/model/changes.ts";
 import { randomBelow, randomBetween } from "../../core/ports/random.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
-import { text } from "../../core/types/bytes.ts";
+import { text } from "../../core/values/bytes.ts";
 import type { World } from "../simulator/world.ts";
 
 const visitsAtEndMax = 100;

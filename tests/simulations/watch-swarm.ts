@@ -4,8 +4,8 @@
  */
 import type { Agent } from "../../core/agent/agent.ts";
 import type { Consistency } from "../../core/api/store.ts";
+import { messageOf } from "../../core/errors/errors.ts";
 import { randomBelow, randomBetween, shuffle } from "../../core/ports/random.ts";
-import { messageOf } from "../../core/types/errors.ts";
 import type { LogIndex, Millis } from "../../core/types/ids.ts";
 import { register } from "../core/catalog/random-commands.ts";
 import type { World } from "../simulator/world.ts";

@@ -3,8 +3,8 @@
  */
 
 import type { Directory, OpenFile } from "../../adapters/shared/storage/directory.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
-import { AgentError, messageOf } from "../../core/types/errors.ts";
+import { AgentError, messageOf } from "../../core/errors/errors.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 import type { SimFile, SimFiles } from "./files.ts";
 
 /** The machine, as its directories see it. */

@@ -15,9 +15,9 @@
  */
 
 import type { WalFileOperation } from "../../adapters/shared/storage/wal-log.ts";
+import { AgentError, assert, unreachable } from "../../core/errors/errors.ts";
 import { type Random, randomBelow } from "../../core/ports/random.ts";
-import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
-import { AgentError, assert, unreachable } from "../../core/types/errors.ts";
+import { type Bytes, emptyBytes } from "../../core/values/bytes.ts";
 
 /** A sector is written as a whole. Real ones are larger; these also tear small records. */
 export const sectorBytes = 64;

@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { messageOf } from "../../core/types/errors.ts";
+import { messageOf } from "../../core/errors/errors.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { memoryOf } from "../bench/side-by-side/process.ts";
 import { evenly } from "../bench/side-by-side/production/pace.ts";

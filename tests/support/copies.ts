@@ -1,6 +1,6 @@
 /** Finds buffers that are copied again for each piece that arrives, without measuring time. */
 import type { ByteSource } from "../../core/codec/value-stream.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 
 type Copy = (this: unknown, ...parameters: unknown[]) => unknown;
 

@@ -7,7 +7,7 @@ import { createClock } from "../../adapters/node-api/system/clock.ts";
 import { SocketIoBatcher } from "../../adapters/shared/batches.ts";
 import { unlimitedAccount } from "../../core/limits/connection-budget.ts";
 import { SharedTurns } from "../../core/limits/turns.ts";
-import { type Bytes, emptyBytes } from "../../core/types/bytes.ts";
+import { type Bytes, emptyBytes } from "../../core/values/bytes.ts";
 import { assert } from "./harness.ts";
 
 /** The body is in Latin-1. The names of headers are in lower case. */

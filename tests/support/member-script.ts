@@ -1,6 +1,6 @@
 /** Common parts of scripts about one member among others: words, host addresses, durations. */
 import { parseSocketIp } from "../../core/go/ip.ts";
-import type { Bytes } from "../../core/types/bytes.ts";
+import type { Bytes } from "../../core/values/bytes.ts";
 
 export type Options = ReadonlyMap<string, string>;
 

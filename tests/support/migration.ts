@@ -6,7 +6,7 @@ import type { Command } from "../../core/catalog/model/commands.ts";
 import { type Encodable, encode } from "../../core/codec/msgpack.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
-import { type Bytes, concat, emptyBytes, text, utf8 } from "../../core/types/bytes.ts";
+import { type Bytes, concat, emptyBytes, text, utf8 } from "../../core/values/bytes.ts";
 import { CommandError } from "../../plugins/cli/command.ts";
 import { runCommandLine } from "../../plugins/cli/command-line.ts";
 import type { CliContext, DataDirectoryAccess } from "../../plugins/cli/context.ts";

@@ -2,7 +2,7 @@
 import net from "node:net";
 import { encode } from "../../core/codec/msgpack.ts";
 import { firstByte } from "../../core/rpc/first-byte.ts";
-import { type Bytes, concat, utf8 } from "../../core/types/bytes.ts";
+import { type Bytes, concat, utf8 } from "../../core/values/bytes.ts";
 import { assert } from "./harness.ts";
 import { type Ports, RunningAgent } from "./program.ts";
 

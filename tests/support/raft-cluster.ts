@@ -7,6 +7,8 @@
  * was ever committed, all servers apply the same sequence, nothing acknowledged is lost, terms and
  * votes survive restarts, and each machine's own invariants hold.
  */
+
+import { assert } from "../../core/errors/errors.ts";
 import { type Random, randomBelow, randomBetween } from "../../core/ports/random.ts";
 import type { HardState, LogEntry } from "../../core/ports/storage.ts";
 import {
@@ -19,8 +21,7 @@ import {
   type SnapshotPoint,
 } from "../../core/raft/messages.ts";
 import { RaftMachine } from "../../core/raft/raft.ts";
-import { text, utf8 } from "../../core/types/bytes.ts";
-import { assert } from "../../core/types/errors.ts";
+import { text, utf8 } from "../../core/values/bytes.ts";
 import { seededRandom } from "./raft-driver.ts";
 
 export interface Faults {

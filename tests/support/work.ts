@@ -11,7 +11,7 @@
  */
 import { Session } from "node:inspector/promises";
 import { Malformed } from "../../core/codec/msgpack.ts";
-import { AgentError } from "../../core/types/errors.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import { countCopiedBytes } from "./copies.ts";
 import { assert } from "./harness.ts";
 import { fc } from "./property.ts";

@@ -10,7 +10,7 @@ import { encodeSerf, encodeTags } from "../../core/serf/wire.ts";
 import { Keyring } from "../../core/swim/keyring.ts";
 import { openPacket, packPacket } from "../../core/swim/packets.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
-import { type Bytes, utf8 } from "../../core/types/bytes.ts";
+import { type Bytes, utf8 } from "../../core/values/bytes.ts";
 import { aclPlugin } from "../../plugins/acl/plugin.ts";
 import { eventually, sleep, startAgent } from "../simulations/agent-swarm.ts";
 import { World } from "../simulator/world.ts";

@@ -6,7 +6,7 @@
 import { crc32 } from "../../../core/codec/checksums.ts";
 import type { LoadBalancer } from "../../../core/connect/config-entries.ts";
 import { formatAddress } from "../../../core/ports/net.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 
 /** `consecutive_5xx`. */
 const failuresMax = 5;

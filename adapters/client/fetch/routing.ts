@@ -1,9 +1,9 @@
 /** Follows a compiled discovery chain for one request: router, splitter, resolver. */
 import type { HeaderModifiers, HttpMatch, LoadBalancer, Route } from "../../../core/connect/config-entries.ts";
 import type { ChainNode, ChainTarget, DiscoveryChain } from "../../../core/connect/discovery-chain.ts";
+import { unreachable } from "../../../core/errors/errors.ts";
 import { parseDuration } from "../../../core/go/duration.ts";
 import { compileRegex } from "../../../core/go/regexp.ts";
-import { unreachable } from "../../../core/types/errors.ts";
 import { ConsulError } from "../errors.ts";
 import type { ServiceUrl } from "./service-url.ts";
 

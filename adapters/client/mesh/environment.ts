@@ -1,8 +1,8 @@
 /** Turns the variables of the command line into options of the client. */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { authorizationOf, readTlsSettings, readToken, type SettingSource } from "../../../core/api/client-credentials.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import { grantedEnvironment } from "../../node-api/system/permissions.ts";
 import { ConsulError } from "../errors.ts";
 import { createAgentFetch } from "../node-http/agent-fetch.ts";

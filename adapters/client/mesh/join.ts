@@ -1,9 +1,9 @@
 /** Puts core/connect/mesh on the runtime's ports and on the portable client. */
 import type { AgentHttpTransport } from "../../../core/connect/mesh/link.ts";
 import { ConnectService, leafCertificateApiPath } from "../../../core/connect/mesh/mesh.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import { nonEmpty, optionsOf, type Rules } from "../../../core/values/rules.ts";
 import { createRuntime as onDeno } from "../../deno/runtime.ts";
 import { createRuntime as onNode } from "../../node/runtime.ts";

@@ -1,8 +1,8 @@
 /** `serve`: an HTTP server in the mesh. */
 import { connectTimeoutDefault } from "../../../core/connect/mesh/mesh.ts";
+import { assert } from "../../../core/errors/errors.ts";
 import type { Address, HttpListener, HttpServeOptions } from "../../../core/ports/mod.ts";
 import type { PeerCertificate } from "../../../core/ports/streams.ts";
-import { assert } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { callback, integer, nonEmpty, type Rules } from "../../../core/values/rules.ts";
 import { parseArgument, parseOptions, pickOptions } from "../arguments.ts";

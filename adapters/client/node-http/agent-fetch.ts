@@ -3,7 +3,7 @@ import type { ProxySelector } from "../../../core/go/http-proxy.ts";
 import type { HttpClientRequest } from "../../../core/ports/http.ts";
 import type { ByteStream } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { toBase64, utf8 } from "../../../core/types/bytes.ts";
+import { toBase64, utf8 } from "../../../core/values/bytes.ts";
 import { goErrorText } from "../../node-api/system/go-errors.ts";
 import { connectAlongRoute, dialRouteOf, needsAbsoluteFormTarget } from "../../shared/http/http-route.ts";
 import { ConsulError } from "../errors.ts";

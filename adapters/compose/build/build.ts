@@ -6,7 +6,7 @@ import { constants, existsSync } from "node:fs";
 import { access, copyFile, mkdir, mkdtemp, open, readFile, rename, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { toHex } from "../../../core/types/bytes.ts";
+import { toHex } from "../../../core/values/bytes.ts";
 import type { BuildRequest } from "../../../plugins/cli/context.ts";
 import { type Bun, downloadBun, findBun } from "./bun.ts";
 import { signAdHoc } from "./code-signature.ts";

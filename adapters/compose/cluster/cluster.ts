@@ -4,8 +4,8 @@
  */
 
 import { parseArgument, parseOptions, parseSetting } from "../../../core/config/arguments.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { Clock } from "../../../core/ports/mod.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { integer, listOf, type Rules, rule } from "../../../core/values/rules.ts";
 import { memoryStorage } from "../../shared/storage/memory.ts";

@@ -1,7 +1,8 @@
 /** The simulator's network, run by the real clock and without delay. */
+
+import { AgentError } from "../../../core/errors/errors.ts";
 import { runSoon } from "../../../core/ports/clock.ts";
 import type { Address, Clock, Streams, Timer } from "../../../core/ports/mod.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Machine } from "../../memory-network/machine.ts";
 import { Network } from "../../memory-network/network.ts";

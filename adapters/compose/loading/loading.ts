@@ -6,9 +6,9 @@
  *   uncaught.ts   keeps the errors that a plugin does not catch from exiting the agent
  */
 import { mergePluginSettings, type PluginEntry, type PluginSettings } from "../../../core/config/plugins.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { Runtime } from "../../../core/ports/mod.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { parsePlugin } from "../../plugin/parse.ts";
 import type { Plugin } from "../../plugin/plugin.ts";

@@ -6,8 +6,8 @@
  */
 import { basename, dirname, normalize } from "node:path";
 import { fileURLToPath } from "node:url";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { Runtime } from "../../../core/ports/mod.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import { ConsulError } from "../../client/errors.ts";
 import { ownerOfError, StatusTracker } from "../../plugin/support/status.ts";
 import { filesImportedBy } from "./ownership.ts";

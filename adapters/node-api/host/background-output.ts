@@ -9,8 +9,8 @@ import { Backoff, type BackoffRange } from "../../../core/limits/backoff.ts";
 import { type DequeuedLines, LineQueue } from "../../../core/limits/line-queue.ts";
 import { RateLimit } from "../../../core/limits/rate-limit.ts";
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
-import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { type Bytes, emptyBytes, utf8 } from "../../../core/values/bytes.ts";
 
 /** Where output goes. */
 export interface OutputSink {

@@ -1,8 +1,8 @@
 import type { PathLike } from "node:fs";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Host, SystemdNotifyState } from "../../../core/ports/host.ts";
-import { type ByteContent, type Bytes, concat, piecesOf, text, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { type ByteContent, type Bytes, concat, piecesOf, text, utf8 } from "../../../core/values/bytes.ts";
 import { formatLocalTimestamp, utc } from "../../../core/values/time-zone.ts";
 import { duplicateWindow, listenTo, terminationEvents } from "../../shared/stop-events.ts";
 import { createInterfaceListers } from "../net/interfaces.ts";

@@ -1,5 +1,5 @@
 import type { Stats } from "node:fs";
-import type { Bytes } from "../../../core/types/bytes.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { errnoOf } from "../system/go-errors.ts";
 import { isGranted } from "../system/permissions.ts";

@@ -1,4 +1,5 @@
 import type { Server, Socket } from "node:net";
+import { messageOf, unreachable } from "../../../core/errors/errors.ts";
 import type { ConnectionAccount } from "../../../core/limits/connection-budget.ts";
 import { FairSemaphore } from "../../../core/limits/fair-semaphore.ts";
 import { RefusalLog } from "../../../core/limits/refusal-log.ts";
@@ -10,7 +11,6 @@ import type { Http2 } from "../../../core/ports/http2.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import type { PeerCertificate, TlsOptions } from "../../../core/ports/streams.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
-import { messageOf, unreachable } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { WarningSink } from "../../../core/warnings/warnings.ts";
 import { SocketIoBatcher } from "../../shared/batches.ts";

@@ -1,7 +1,7 @@
 import { RateLimit } from "../../../core/limits/rate-limit.ts";
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
 import type { Http2ServeOptions } from "../../../core/ports/http2.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 
 const preface = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 const frameHeadBytes = 9;

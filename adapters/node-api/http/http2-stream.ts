@@ -1,11 +1,11 @@
 /** The streams of the port `Http2`, over those of node:http2. */
 import type { OutgoingHttpHeaders, Http2Stream as RuntimeStream, ServerHttp2Stream } from "node:http2";
+import { unlessCancelled } from "../../../core/errors/cancellation.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { ConnectionAccount } from "../../../core/limits/connection-budget.ts";
 import type { Http2Headers, Http2ServerStream, Http2Stream } from "../../../core/ports/http2.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { unlessCancelled } from "../../../core/types/cancel.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 
 /** A runtime may copy what it is given. So a stream that is not read holds no more than this. */
 const pieceBytesMax = 65_536;

@@ -9,6 +9,7 @@
  */
 import type { ClientHttp2Session, Http2Session as NodeSession, ServerHttp2Stream } from "node:http2";
 import type { Duplex } from "node:stream";
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import {
   bufferOverheadBytes,
   type ConnectionAccount,
@@ -20,9 +21,8 @@ import { type Clock, pauseAwareClock } from "../../../core/ports/clock.ts";
 import type { Http2, Http2Client, Http2ServeOptions, Http2Session } from "../../../core/ports/http2.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { headCopies } from "./connection/head.ts";
 import { FrameFloodDetector, headersMax, resetRateLimitOf } from "./http2-meter.ts";

@@ -13,7 +13,7 @@ import {
 } from "../../../core/limits/unauthenticated.ts";
 import { type Clock, pauseAwareClock } from "../../../core/ports/clock.ts";
 import type { ByteStream, TlsOptions } from "../../../core/ports/streams.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { SocketStream } from "../net/socket-stream.ts";
 import { handshake, handshakeTimeoutOf } from "../tls/tls.ts";
 

@@ -1,12 +1,12 @@
 import type { Socket, SocketOptions } from "node:dgram";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { ipv4MappedPrefix, unmapIpv4 } from "../../../core/limits/client-network.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { DatagramSocket, Datagrams, MulticastInterface, Packet } from "../../../core/ports/datagrams.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { type BatchedSocket, SocketIoBatcher } from "../../shared/batches.ts";
 import { type LookupOptions, resolveHostAddresses } from "../../shared/http/dial.ts";
 import { lazyBuiltin } from "../system/builtin.ts";

@@ -14,13 +14,13 @@
  */
 import { readFile } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { formatIp } from "../../../core/go/ip.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { DatagramSocket, Datagrams, Packet } from "../../../core/ports/datagrams.ts";
 import type { Address } from "../../../core/ports/net.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { isGranted } from "../system/permissions.ts";
 
 /** The other sockets that may have the port of a socket. The names are those of node:dgram. */

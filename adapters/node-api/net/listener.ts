@@ -1,7 +1,7 @@
 import type { ListenOptions, Server, Socket } from "node:net";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { UnixSocketPermissions } from "../../../core/ports/http.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import { connectionErrorCode, errnoOf, socketErrorText } from "../system/go-errors.ts";
 import { requireNetPermission } from "../system/permissions.ts";
 import { openSafeName } from "../system/safe-path.ts";

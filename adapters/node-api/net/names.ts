@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { DnsResolver, type DnsResolverOptions } from "../../../core/dns/names.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { Host } from "../../../core/ports/host.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { isGranted } from "../system/permissions.ts";
 

@@ -6,7 +6,7 @@
 import { networkInterfaces } from "node:os";
 import { parseIp } from "../../../core/go/ip.ts";
 import type { Address } from "../../../core/ports/net.ts";
-import { equalBytes } from "../../../core/types/bytes.ts";
+import { equalBytes } from "../../../core/values/bytes.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { cLibrary } from "../system/c-library.ts";
 import type { CLibrary } from "../system/c-signatures.ts";

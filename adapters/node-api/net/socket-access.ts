@@ -1,6 +1,6 @@
 import { chmod, chown, readFile } from "node:fs/promises";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { UnixSocketPermissions } from "../../../core/ports/http.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import { goErrorText } from "../system/go-errors.ts";
 import { withSafeSocket } from "../system/safe-path.ts";
 

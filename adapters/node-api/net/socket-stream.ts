@@ -1,9 +1,9 @@
 import type { Socket } from "node:net";
+import { AgentError, assert } from "../../../core/errors/errors.ts";
 import { bufferOverheadBytes, type ConnectionAccount, pausedSocketBytes } from "../../../core/limits/connection-budget.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import type { PeerCertificate, SecureStream } from "../../../core/ports/streams.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { AgentError, assert } from "../../../core/types/errors.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { goErrorText } from "../system/go-errors.ts";
 
 /**

@@ -1,10 +1,10 @@
 import type { Server, Socket, TcpNetConnectOpts } from "node:net";
 import type { DnsResolver } from "../../../core/dns/names.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { type Clock, pauseAwareClock } from "../../../core/ports/clock.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import type { ByteStream, StreamListener, Streams } from "../../../core/ports/streams.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { type DialOptions, dial } from "../../shared/http/dial.ts";
 import { lazyBuiltin } from "../system/builtin.ts";

@@ -2,8 +2,9 @@
  * Unix sockets for datagrams, which no runtime has: systemd and the log daemon listen at such
  * sockets.
  */
-import { concat, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+
+import { AgentError } from "../../../core/errors/errors.ts";
+import { concat, utf8 } from "../../../core/values/bytes.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { cLibrary } from "../system/c-library.ts";
 

@@ -2,8 +2,8 @@
 import type { ChildProcess } from "node:child_process";
 import type { Readable } from "node:stream";
 import type { Clock } from "../../../core/ports/clock.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { stopRelay } from "./pipe.ts";
 
 /** Receives a piece of output. If it returns a promise, reading pauses until that has settled. */

@@ -3,7 +3,7 @@ import type { IOType } from "node:child_process";
 import type { Writable } from "node:stream";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { ProcessExit, RunningCommand, StreamingCommand } from "../../../core/ports/process-runner.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { processStartError } from "../system/go-errors.ts";
 import { type Invocation, invocationOf, programOf } from "./invocation.ts";

@@ -1,3 +1,4 @@
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type {
   ProcessCommand,
@@ -7,9 +8,8 @@ import type {
   RunningCommand,
   StreamingCommand,
 } from "../../../core/ports/process-runner.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { isResourceExhaustion, processStartError } from "../system/go-errors.ts";
 import type { ExhaustionRetrier } from "../system/resource-exhaustion.ts";
 import { programOf } from "./invocation.ts";

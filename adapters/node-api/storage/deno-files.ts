@@ -3,7 +3,7 @@
  * Deno's own file API writes on other threads.
  */
 import type { promises } from "node:fs";
-import type { Bytes } from "../../../core/types/bytes.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { reopeningPath } from "../system/safe-path.ts";
 

@@ -20,11 +20,11 @@
  */
 import { readlinkSync } from "node:fs";
 import { join } from "node:path";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import { directoryInUseCause } from "../../../core/ports/storage.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { isDiskFailure } from "../../shared/storage/directory.ts";
 import { bootId } from "../system/boot-id.ts";
 import { errnoOf, goErrorText } from "../system/go-errors.ts";

@@ -1,7 +1,7 @@
 /** `Directory` over node:fs, which Node, Bun and Deno share. */
 import { join } from "node:path";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { type AgentError, assert } from "../../../core/types/errors.ts";
+import { type AgentError, assert } from "../../../core/errors/errors.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import type { Directory, OpenFile } from "../../shared/storage/directory.ts";
 import {
   type FileHandle,

@@ -4,8 +4,8 @@
  */
 import { closeSync, constants, promises as fs, fstatSync, openSync, readSync, type Stats } from "node:fs";
 import { dirname } from "node:path";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { errnoOf, goErrorText } from "../system/go-errors.ts";
 import { isGranted } from "../system/permissions.ts";
 import type { ExhaustionRetrier } from "../system/resource-exhaustion.ts";

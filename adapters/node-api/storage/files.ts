@@ -8,9 +8,9 @@
  */
 import type { Dirent } from "node:fs";
 import { dirname, join } from "node:path";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { FileStore } from "../../../core/ports/storage.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { tempFileSuffix } from "../../shared/storage/directory.ts";
 import { checkedFileName } from "../../shared/storage/file-name.ts";
 import { errnoOf } from "../system/go-errors.ts";

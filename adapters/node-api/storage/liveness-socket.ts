@@ -11,7 +11,7 @@ import { existsSync, promises as fs } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { type Liveness, probeSocket } from "../net/stale-socket.ts";
 import { errnoOf, goErrorText } from "../system/go-errors.ts";
 import { ifReadable, requestPermission } from "../system/permissions.ts";

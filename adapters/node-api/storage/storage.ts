@@ -10,11 +10,11 @@
  *   DATA/raft/peers.json …          an operator's list of the group's members, and other small files: files.ts
  */
 import { join, resolve } from "node:path";
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Crypto } from "../../../core/ports/crypto.ts";
 import { directoryInUseCause, type Storage } from "../../../core/ports/storage.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { WarningSink } from "../../../core/warnings/warnings.ts";
 import { checkAndStampDataFormat, dataFormatFile } from "../../shared/storage/data-format.ts";
 import { isDiskFailure } from "../../shared/storage/directory.ts";

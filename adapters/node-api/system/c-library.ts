@@ -3,7 +3,7 @@
  * call them by their own means, and Node through the library koffi.
  */
 
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { type CFunctions, type CLibrary, type CType, type Signature, signatures } from "./c-signatures.ts";
 

@@ -1,4 +1,4 @@
-import { AgentError, type ErrorCode, messageOf } from "../../../core/types/errors.ts";
+import { AgentError, type ErrorCode, messageOf } from "../../../core/errors/errors.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
 
 export const unknownAuthorityText = "x509: certificate signed by unknown authority";

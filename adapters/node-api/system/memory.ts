@@ -1,6 +1,7 @@
 /** The memory port on V8, and the limit of the container on every runtime. */
+
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { Memory } from "../../../core/ports/memory.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import { lazyBuiltin } from "./builtin.ts";
 import { grantedEnvironment, isGranted, readOptionalText } from "./permissions.ts";
 

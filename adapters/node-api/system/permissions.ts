@@ -4,8 +4,9 @@
  * Code that can do without something asks `isGranted` first. Catching the refusal is not enough,
  * because at a terminal Deno stops the program to ask its user.
  */
+
+import { AgentError } from "../../../core/errors/errors.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import { lazyBuiltin } from "./builtin.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");

@@ -1,9 +1,9 @@
 import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { type Clock, pauseAwareClock } from "../../../core/ports/clock.ts";
 import type { ByteStream, PeerCertificate, Tls, TlsOptions } from "../../../core/ports/streams.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { EpochMillis, Millis } from "../../../core/types/ids.ts";
 import { SocketStream } from "../net/socket-stream.ts";
 import { lazyBuiltin } from "../system/builtin.ts";

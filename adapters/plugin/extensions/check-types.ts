@@ -3,6 +3,7 @@ import { timedOutOutput, truncateOutput } from "../../../core/agent/checks/outpu
 import { redactUrls } from "../../../core/agent/local/shown-definition.ts";
 import type { CheckDefinition } from "../../../core/config/definitions/definitions.ts";
 import { validateCheckTypeName } from "../../../core/config/definitions/validate.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import {
   type CheckOutcome,
   type CheckProblem,
@@ -12,7 +13,6 @@ import {
 } from "../../../core/plugin/check-types.ts";
 import { pauseAwareClock } from "../../../core/ports/clock.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Json } from "../../../core/types/json.ts";
 import { boolean, callback, nonEmpty, oneOf, parseFields, type Rules, rule } from "../../../core/values/rules.ts";

@@ -1,9 +1,10 @@
 /** `internalsOf`: the way from the stable interface to the agent's internals. */
+
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { Hooks } from "../../../core/plugin/hooks.ts";
 import type { InternalContext } from "../../../core/plugin/plugin.ts";
 import { type LeaderRoutine, leaderRoutines } from "../../../core/plugin/server.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { PluginScope } from "../support/scope.ts";
 

@@ -1,7 +1,7 @@
 /** `addRoute`: serves a part of the HTTP API with a function or a Hono app. */
 import { aclResources, isNamedResource } from "../../../core/acl/authorizer.ts";
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import { listOf, nonEmpty, oneOf, parseFields, type Rules, rule, string, typeOf } from "../../../core/values/rules.ts";
 import { bodyBytesMax, toWebRequest } from "../../../plugins/http/hono.ts";
 import { errorReply, HttpError } from "../../../plugins/http/reply.ts";

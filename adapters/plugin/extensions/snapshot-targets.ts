@@ -1,6 +1,7 @@
 /** `addSnapshotTarget`: lets the snapshot schedule store its files through a plugin. */
+
+import { AgentError, messageOf, rejected } from "../../../core/errors/errors.ts";
 import { type SnapshotTarget, type SnapshotTargetProvider, snapshotTargets } from "../../../core/plugin/server.ts";
-import { AgentError, messageOf, rejected } from "../../../core/types/errors.ts";
 import { callback, listOf, rule, string, typeOf } from "../../../core/values/rules.ts";
 import type { PluginScope } from "../support/scope.ts";
 import { describeThrown } from "../support/status.ts";

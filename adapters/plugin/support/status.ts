@@ -1,7 +1,7 @@
 /** Records the state and the errors of one plugin, and logs those errors. */
 import type { PluginState, PluginStatus } from "../../../core/api/plugins.ts";
+import { AgentError, isError, messageOf } from "../../../core/errors/errors.ts";
 import type { Runtime } from "../../../core/ports/mod.ts";
-import { AgentError, isError, messageOf } from "../../../core/types/errors.ts";
 import { oneLine } from "../../../core/values/one-line.ts";
 import { ConsulError } from "../../client/errors.ts";
 

@@ -6,7 +6,7 @@ import { AlgorithmIdentifier } from "@peculiar/asn1-x509";
 import { PemConverter, PublicKey } from "@peculiar/x509";
 import { findBlock } from "../../../core/codec/pem.ts";
 import type { KeyKind, KeyPair } from "../../../core/ports/certificates.ts";
-import { fromBase64 } from "../../../core/types/bytes.ts";
+import { fromBase64 } from "../../../core/values/bytes.ts";
 
 /** A short RSA key can be broken, and a long one takes long to check. */
 const rsaBitsMin = 2048;

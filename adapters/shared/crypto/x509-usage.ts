@@ -5,7 +5,7 @@
 import { AsnConvert } from "@peculiar/asn1-schema";
 import * as asn from "@peculiar/asn1-x509";
 import type { TlsSide } from "../../../core/ports/streams.ts";
-import { equalBytes } from "../../../core/types/bytes.ts";
+import { equalBytes } from "../../../core/values/bytes.ts";
 
 const anyPurpose = "2.5.29.37.0";
 const sha1Signatures = ["1.2.840.113549.1.1.5", "1.2.840.10045.4.1"];

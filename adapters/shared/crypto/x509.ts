@@ -2,6 +2,7 @@
 import { AsnConvert } from "@peculiar/asn1-schema";
 import * as asn from "@peculiar/asn1-x509";
 import * as library from "@peculiar/x509";
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import type {
   CaCertificateFields,
   CertificateInfo,
@@ -12,8 +13,7 @@ import type {
   SubjectAltNames,
   Validity,
 } from "../../../core/ports/certificates.ts";
-import { toHex } from "../../../core/types/bytes.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import { toHex } from "../../../core/values/bytes.ts";
 import { algorithmOf, createKeys, firstPemBlock, importSigningKey, keyPairFromPrivatePem, kindOf, toPem } from "./x509-keys.ts";
 
 const { digitalSignature, keyEncipherment, keyCertSign, cRLSign } = library.KeyUsageFlags;

@@ -2,8 +2,9 @@
  * An HttpServer that also answers requests from inside the process. `fetch` calls the handler
  * directly, without a socket. If there is no server behind it, nothing listens at all.
  */
+
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { HttpListener, HttpServeOptions, HttpServer } from "../../../core/ports/http.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 
 export interface InProcessHttpServer extends HttpServer {
   fetch(request: Request): Promise<Response>;

@@ -5,11 +5,12 @@
  *   first family     ─ address ─ address ─ …          whoever connects first wins
  *   other family        └ 300 ms later, or as soon as the first family has failed
  */
+
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 
 export interface LookupOptions {

@@ -1,12 +1,12 @@
 import { ByteReader } from "../../../core/codec/byte-reader.ts";
+import { AgentError, closedLocallyError, messageOf } from "../../../core/errors/errors.ts";
 import { redactUrl } from "../../../core/go/http-url.ts";
 import { pauseAwareClock } from "../../../core/ports/clock.ts";
 import type { HttpClient, HttpClientRequest, HttpClientResponse } from "../../../core/ports/http.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { concat, emptyBytes, toBase64, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { AgentError, closedLocallyError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { concat, emptyBytes, toBase64, utf8 } from "../../../core/values/bytes.ts";
 import { readResponseBody, readResponseHead } from "./http-message.ts";
 import { ConnectionPool, type PooledConnection } from "./http-pool.ts";
 import { redirectRequestOf } from "./http-redirect.ts";

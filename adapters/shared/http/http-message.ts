@@ -1,6 +1,6 @@
 import type { ByteReader } from "../../../core/codec/byte-reader.ts";
-import { type Bytes, concat } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
+import { type Bytes, concat } from "../../../core/values/bytes.ts";
 
 /**
  * Most bytes of all header lines of a response together, as in Go's transport. The trailers have

@@ -1,9 +1,9 @@
 import { ByteReader } from "../../../core/codec/byte-reader.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 
 /** A connection that is used for an exchange, or waits for one. */
 export interface PooledConnection {

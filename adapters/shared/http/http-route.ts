@@ -1,14 +1,14 @@
 import { ByteReader } from "../../../core/codec/byte-reader.ts";
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import type { HttpProxy, ProxySelector } from "../../../core/go/http-proxy.ts";
 import { type HttpUrl, parseHttpUrl } from "../../../core/go/http-url.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { HttpClientRequest } from "../../../core/ports/http.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import type { ByteStream, Tls } from "../../../core/ports/streams.ts";
-import { toBase64, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { toBase64, utf8 } from "../../../core/values/bytes.ts";
 import { readResponseHead } from "./http-message.ts";
 import { socksConnect } from "./socks.ts";
 

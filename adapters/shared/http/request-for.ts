@@ -1,5 +1,5 @@
+import { AgentError } from "../../../core/errors/errors.ts";
 import { isChangedByUrlParser } from "../../../core/go/url.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 
 /**
  * Makes the request for a path of an embedded agent. Throws `bad-request` if the class URL would

@@ -1,10 +1,10 @@
 import { ByteReader } from "../../../core/codec/byte-reader.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { parseUnmappedIp } from "../../../core/go/ip.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import { formatAddress } from "../../../core/ports/net.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
-import { concat, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { concat, utf8 } from "../../../core/values/bytes.ts";
 
 const version = 5;
 const noCredentials = 0;

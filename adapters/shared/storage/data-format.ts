@@ -7,9 +7,10 @@
  * a new command in the log. tests/program/data-format.test.ts then asks for a sample of it,
  * and core/agent/server/raft/version-check.ts holds the command back until all servers know it.
  */
+
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { FileStore } from "../../../core/ports/storage.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 import { dataFormat, proconsulVersion } from "../../../core/version.ts";
 
 /**

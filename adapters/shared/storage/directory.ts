@@ -8,8 +8,9 @@
  * survives only after `Directory.sync`. Until then, any part of these changes may be lost, in any
  * order, and a write may be there in part.
  */
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { type AgentError, messageOf } from "../../../core/types/errors.ts";
+
+import { type AgentError, messageOf } from "../../../core/errors/errors.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 
 export interface OpenFile {
   size(): Promise<number>;

@@ -1,4 +1,4 @@
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 
 /** The maximum length of a whole name. File systems allow 255 bytes for each part. */
 const nameBytesMax = 1024;

@@ -2,6 +2,8 @@
  * Storage in memory, for dev mode and tests. It has the same contract as storage on a disk, but
  * lasts only as long as the process.
  */
+
+import { AgentError, assert } from "../../../core/errors/errors.ts";
 import type {
   FileStore,
   HardState,
@@ -12,9 +14,8 @@ import type {
   SnapshotStore,
   Storage,
 } from "../../../core/ports/storage.ts";
-import { type Bytes, concat, emptyBytes } from "../../../core/types/bytes.ts";
-import { AgentError, assert } from "../../../core/types/errors.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
+import { type Bytes, concat, emptyBytes } from "../../../core/values/bytes.ts";
 import { checkedFileName } from "./file-name.ts";
 
 /** How many snapshots are kept. The oldest are removed first. Consul 1.8 also keeps 2. */

@@ -4,12 +4,13 @@
  * After a failed step, the content on disk is unknown. The next write therefore reopens the log
  * first, as at startup: it reads the files, and rewrites their end (see wal-log.ts).
  */
+
+import { AgentError, assert, unreachable } from "../../../core/errors/errors.ts";
 import { walSegmentBytes } from "../../../core/limits/work-limits.ts";
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
 import type { RaftStore, RaftWrite, StoredLog } from "../../../core/ports/storage.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { AgentError, assert, unreachable } from "../../../core/types/errors.ts";
 import type { LogIndex, Millis } from "../../../core/types/ids.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { type Directory, type OpenFile, tempFileSuffix } from "./directory.ts";
 import { saltBytes } from "./wal.ts";
 import { type RecoveredWal, type WalFileOperation, WalLog } from "./wal-log.ts";

@@ -10,10 +10,10 @@
  */
 import { encode, tryDecode } from "../../../core/codec/cbor.ts";
 import { crc32 } from "../../../core/codec/checksums.ts";
+import { assert } from "../../../core/errors/errors.ts";
 import type { SnapshotMeta } from "../../../core/ports/storage.ts";
-import { type Bytes, equalBytes, utf8 } from "../../../core/types/bytes.ts";
-import { assert } from "../../../core/types/errors.ts";
-import { asNonNegativeInteger } from "../../../core/types/ids.ts";
+import { type Bytes, equalBytes, utf8 } from "../../../core/values/bytes.ts";
+import { asNonNegativeInteger } from "../../../core/values/ids.ts";
 
 export const snapshotMagic = utf8("PCSNAP\u0001\n");
 export const frameHeaderBytes = 8;

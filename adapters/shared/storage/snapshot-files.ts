@@ -9,10 +9,11 @@
  * together with the log entries that follow it. The directory is synced when it is opened, because
  * a process that was killed may have left a name that is not durable yet.
  */
+
+import { AgentError, assert } from "../../../core/errors/errors.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { SnapshotMeta, SnapshotStore } from "../../../core/ports/storage.ts";
-import { type Bytes, concat, emptyBytes } from "../../../core/types/bytes.ts";
-import { AgentError, assert } from "../../../core/types/errors.ts";
+import { type Bytes, concat, emptyBytes } from "../../../core/values/bytes.ts";
 import { type Directory, type OpenFile, tempFileNames, tempFileSuffix } from "./directory.ts";
 import {
   decodeHead,

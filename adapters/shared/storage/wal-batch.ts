@@ -3,10 +3,11 @@
  * records.
  */
 import { decodeZeroCopy, encodeToScratch } from "../../../core/codec/cbor.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { HardState, LogEntry, RaftWrite } from "../../../core/ports/storage.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
-import { asNonNegativeInteger, type LogIndex } from "../../../core/types/ids.ts";
+import type { LogIndex } from "../../../core/types/ids.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
+import { asNonNegativeInteger } from "../../../core/values/ids.ts";
 
 /** The content of one record. */
 export interface WalBatch extends RaftWrite {

@@ -20,10 +20,11 @@
  * would do nothing and succeed. So the last record is written once more. Those before it were
  * synced.
  */
+
+import { AgentError, assert } from "../../../core/errors/errors.ts";
 import type { HardState, LogEntry } from "../../../core/ports/storage.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { AgentError, assert } from "../../../core/types/errors.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { tempFileNames, tempFileSuffix } from "./directory.ts";
 import {
   decodeSegmentHeader,

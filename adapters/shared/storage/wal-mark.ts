@@ -14,8 +14,9 @@
  * that it cannot write applies its log up to there, because no leader may be able to tell it.
  */
 import { crc32 } from "../../../core/codec/checksums.ts";
-import { type Bytes, equalBytes } from "../../../core/types/bytes.ts";
-import { asNonNegativeInteger, type LogIndex } from "../../../core/types/ids.ts";
+import type { LogIndex } from "../../../core/types/ids.ts";
+import { type Bytes, equalBytes } from "../../../core/values/bytes.ts";
+import { asNonNegativeInteger } from "../../../core/values/ids.ts";
 import { type SegmentHeader, saltBytes } from "./wal.ts";
 
 export const durableMarkFileName = "durable";

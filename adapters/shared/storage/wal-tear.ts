@@ -25,8 +25,8 @@
  * records of the last second.
  */
 import { crc32 } from "../../../core/codec/checksums.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { assert } from "../../../core/types/errors.ts";
+import { assert } from "../../../core/errors/errors.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 
 /**
  * The smallest number of bytes that a disk writes as a whole. Larger sectors consist of several of

@@ -26,9 +26,9 @@
 
 import { encodedBytesMax } from "../../../core/codec/cbor.ts";
 import { crc32 } from "../../../core/codec/checksums.ts";
-import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
-import { assert } from "../../../core/types/errors.ts";
-import { asNonNegativeInteger } from "../../../core/types/ids.ts";
+import { assert } from "../../../core/errors/errors.ts";
+import { type Bytes, emptyBytes } from "../../../core/values/bytes.ts";
+import { asNonNegativeInteger } from "../../../core/values/ids.ts";
 import { decodeBatch, type WalBatch } from "./wal-batch.ts";
 import { applyMask, hasUnwrittenPart, isZero, maskIfLooksUnwritten } from "./wal-tear.ts";
 

@@ -13,12 +13,12 @@
  * digits, so that the files of another agent called "my-other.txt" are safe.
  */
 
+import { messageOf } from "../../../core/errors/errors.ts";
 import { LineQueue } from "../../../core/limits/line-queue.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Host } from "../../../core/ports/host.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { logOutputFailing } from "../../../core/warnings/resources.ts";
 import type { WarningSink } from "../../../core/warnings/warnings.ts";
 

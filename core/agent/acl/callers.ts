@@ -7,6 +7,7 @@ import { legacyTokenRules, tokenRulesInDatacenter } from "../../acl/grants.ts";
 import type { PolicyRecord, TokenRecord, TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
 import type { AclConfig } from "../../config/acl.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { AgentError } from "../../errors/errors.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
 import { finish, type Steps } from "../../limits/steps.ts";
@@ -18,7 +19,6 @@ import {
   tokenRulesCharactersMax,
 } from "../../limits/work-limits.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
-import { AgentError } from "../../types/errors.ts";
 
 const compiledMax = 4096;
 const compiledBytesPerCharacter = 8;

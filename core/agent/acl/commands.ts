@@ -16,7 +16,7 @@ import type { RowLookup } from "../../catalog/model/rows.ts";
 import { validateRepeatedNames } from "../../catalog/model/validate-service.ts";
 import { caseInsensitiveKey } from "../../catalog/tables/table.ts";
 import { type EntryKind, runsCodeInEnvoy, servicesNamedBy } from "../../connect/config-entries.ts";
-import { AgentError, unreachable } from "../../types/errors.ts";
+import { AgentError, unreachable } from "../../errors/errors.ts";
 import { sameName } from "../../values/names.ts";
 
 type CatalogReader = Pick<Catalog, "evaluate">;

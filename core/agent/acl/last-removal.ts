@@ -3,7 +3,7 @@
 import type { Query } from "../../catalog/model/queries.ts";
 import type { AclVisibility } from "../../catalog/model/result-filter.ts";
 import type { RemovalKind, RemovalLog } from "../../catalog/tables/removal-log.ts";
-import { unreachable } from "../../types/errors.ts";
+import { unreachable } from "../../errors/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { sameName } from "../../values/names.ts";
 import { requiredPermissions } from "./queries.ts";

@@ -4,7 +4,7 @@ import type { ConnectQuery } from "../../catalog/model/connect-records.ts";
 import type { Query, QueryOf } from "../../catalog/model/queries.ts";
 import { type FilteredResource, resourceOfEntryKind } from "../../catalog/model/result-filter.ts";
 import { baseQueryOfChecksSince } from "../../catalog/query/since.ts";
-import { unreachable } from "../../types/errors.ts";
+import { unreachable } from "../../errors/errors.ts";
 
 export interface RequiredPermissions {
   /** Removals from the table are not recorded, so only its own index shows them. */

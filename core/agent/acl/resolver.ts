@@ -2,8 +2,8 @@
 import { anonymousToken, type Caller } from "../../acl/acl.ts";
 import type { AclApi } from "../../api/acl.ts";
 import type { Consistency } from "../../api/store.ts";
+import { AgentError } from "../../errors/errors.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError } from "../../types/errors.ts";
 
 /**
  * Knows neither the agent's default token nor its recovery token. A request of the store gives its

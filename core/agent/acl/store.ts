@@ -38,10 +38,10 @@ import type {
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import { requireVisible } from "../../catalog/model/connect-records.ts";
 import type { Query, QueryKind, QueryOf, QueryResults } from "../../catalog/model/queries.ts";
+import { AgentError } from "../../errors/errors.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { CatalogFreshness } from "./catalog-resolver.ts";
 import { serverOnlyError } from "./commands.ts";

@@ -17,8 +17,8 @@ import type { Evaluation, Query, QueryKind, QueryOf, QueryResults, StreamedEvalu
 import { type AclVisibility, type FilteredResource, ResultFilter } from "../../catalog/model/result-filter.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
 import type { Clock } from "../../ports/mod.ts";
-import { toHex, utf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { toHex, utf8 } from "../../values/bytes.ts";
 import { type CallerFactoryOptions, hasExpired } from "./callers.ts";
 import { isOmittedFromReadTxn, markTxnGetIfHidden } from "./gets.ts";
 import { lastRemovalIndex } from "./last-removal.ts";

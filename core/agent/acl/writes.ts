@@ -13,7 +13,7 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command, CommandResult, RegisterCommand, TxnOp } from "../../catalog/model/commands.ts";
 import { ResultFilter } from "../../catalog/model/result-filter.ts";
 import type { RowLookup } from "../../catalog/model/rows.ts";
-import { messageOf } from "../../types/errors.ts";
+import { messageOf } from "../../errors/errors.ts";
 import { withFields } from "../../values/extended.ts";
 import {
   mayWriteNodeAndService,

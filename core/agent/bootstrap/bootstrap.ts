@@ -49,11 +49,11 @@
  */
 
 import type { AgentConfig } from "../../config/config.ts";
+import { AgentError, messageOf } from "../../errors/errors.ts";
 import { Backoff, backoffDelay } from "../../limits/backoff.ts";
 import type { Clock, FileStore, Logger, Timer } from "../../ports/mod.ts";
 import { type Random, randomBetween } from "../../ports/random.ts";
 import type { RaftServer } from "../../raft/messages.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { Members } from "../members/members.ts";
 import { potentialVoters } from "../members/servers.ts";

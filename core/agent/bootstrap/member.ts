@@ -10,7 +10,7 @@
  * remembers the bootstrap attempt's number, and so can never enroll in it.
  */
 
-import { unreachable } from "../../types/errors.ts";
+import { unreachable } from "../../errors/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import {
   type Attempt,

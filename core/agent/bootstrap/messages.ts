@@ -8,7 +8,8 @@
  */
 import { serversMax } from "../../raft/membership.ts";
 import type { RaftServer } from "../../raft/messages.ts";
-import { asNodeIdList, asNonNegativeInteger, isNodeId, type NodeId } from "../../types/ids.ts";
+import type { NodeId } from "../../types/ids.ts";
+import { asNodeIdList, asNonNegativeInteger, isNodeId } from "../../values/ids.ts";
 
 /**
  * One attempt to bootstrap a cluster of exactly these servers. `number` and `by` together identify

@@ -10,11 +10,12 @@
  */
 import { encode, tryDecode } from "../../codec/cbor.ts";
 import { crc32 } from "../../codec/checksums.ts";
+import { AgentError } from "../../errors/errors.ts";
 import type { FileStore } from "../../ports/storage.ts";
 import { serversMax } from "../../raft/membership.ts";
-import type { Bytes } from "../../types/bytes.ts";
-import { AgentError } from "../../types/errors.ts";
-import { asNodeIdList, type NodeId } from "../../types/ids.ts";
+import type { NodeId } from "../../types/ids.ts";
+import type { Bytes } from "../../values/bytes.ts";
+import { asNodeIdList } from "../../values/ids.ts";
 import {
   type AcceptedProposal,
   type Attempt,

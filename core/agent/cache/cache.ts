@@ -21,7 +21,7 @@ import type { CacheBudget } from "../../limits/cache-budget.ts";
 import { cacheKeyLengthMax } from "../../limits/work-limits.ts";
 import type { Metrics } from "../../ports/telemetry.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
-import { copyOfText } from "../../types/bytes.ts";
+import { copyOfText } from "../../values/bytes.ts";
 import { secretOrAnonymous } from "../acl/resolver.ts";
 import { MaxAgeCache } from "./fetched.ts";
 import { CacheMetrics } from "./metrics.ts";

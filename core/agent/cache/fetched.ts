@@ -1,10 +1,10 @@
 /** Values that no watch can follow. Each grows old until a caller asks for a younger one. */
 import type { CacheFetchOptions, CacheMeta } from "../../api/cache.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
+import { hasErrorCode } from "../../errors/errors.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
-import { hasErrorCode } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { CacheEntries, type CacheKey } from "./entries.ts";
 

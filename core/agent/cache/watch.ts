@@ -3,12 +3,12 @@
 import type { CachedResult, SharedRead, StoreApi } from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { noLeader } from "../../errors/errors.ts";
 import { Backoff } from "../../limits/backoff.ts";
 import { RateLimit } from "../../limits/rate-limit.ts";
 import { type Clock, pause } from "../../ports/clock.ts";
 import { type Random, randomBetween } from "../../ports/random.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { noLeader } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import type { CacheMetrics } from "./metrics.ts";
 

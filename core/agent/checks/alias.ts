@@ -1,6 +1,6 @@
 import type { CheckFields, NodeInfo } from "../../catalog/model/records.ts";
+import { messageOf } from "../../errors/errors.ts";
 import type { CheckOutcome } from "../../plugin/check-types.ts";
-import { messageOf } from "../../types/errors.ts";
 import { sameName } from "../../values/names.ts";
 
 /** As in Consul, one failed call is tolerated, because each restart of a server causes one. */

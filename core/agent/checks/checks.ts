@@ -24,11 +24,11 @@
  * tests/cases/checks tests the machine in virtual time.
  */
 import type { CheckStatus } from "../../catalog/model/records.ts";
+import { assert, unreachable } from "../../errors/errors.ts";
 import type { Machine } from "../../machine.ts";
 import type { CheckOutcome } from "../../plugin/check-types.ts";
 import { type Random, randomBetween } from "../../ports/random.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";
-import { assert, unreachable } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { ttlExpiredOutput } from "./output.ts";
 import type { CheckTimerState, PersistedStatus } from "./persisted-status.ts";

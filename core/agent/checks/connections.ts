@@ -3,12 +3,12 @@
  * function returns a result with Consul's output text, and never rejects.
  */
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
+import { AgentError, messageOf } from "../../errors/errors.ts";
 import type { CheckOutcome, RunLimits } from "../../plugin/check-types.ts";
 import type { ByteStream } from "../../ports/streams.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
-import { type Bytes, concat, emptyBytes, utf8 } from "../../types/bytes.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import { type Bytes, concat, emptyBytes, utf8 } from "../../values/bytes.ts";
 import { Http2Connection, type Http2Response } from "./http2.ts";
 import { failureOutcome, parseDialAddress, type RunDependencies, unsupportedOutcome } from "./runs.ts";
 

@@ -6,11 +6,11 @@
 import type { CheckFields, CheckStatus } from "../../catalog/model/records.ts";
 import { shadowedCheckKinds } from "../../config/definitions/check-kind.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
+import { AgentError } from "../../errors/errors.ts";
 import type { CheckOutcome, RunLimits } from "../../plugin/check-types.ts";
 import { missedDeadlineCutoff } from "../../ports/clock.ts";
 import type { Alarms, Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
-import { AgentError } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
 import { NameMap, sameName } from "../../values/names.ts";
 import { deepEqual } from "../../values/same.ts";

@@ -11,9 +11,9 @@
  */
 import { decodeHeaders, encodeHeaders, type Header } from "../../codec/hpack.ts";
 import { ValueReader } from "../../codec/value-stream.ts";
+import { AgentError } from "../../errors/errors.ts";
 import type { ByteStream } from "../../ports/streams.ts";
-import { type Bytes, concat, emptyBytes, utf8 } from "../../types/bytes.ts";
-import { AgentError } from "../../types/errors.ts";
+import { type Bytes, concat, emptyBytes, utf8 } from "../../values/bytes.ts";
 
 const frameType = {
   data: 0,

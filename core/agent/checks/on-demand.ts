@@ -1,8 +1,9 @@
 /** The callers that wait for a check's next run. All callers of one check share one promise. */
+
+import { AgentError } from "../../errors/errors.ts";
 import { formatDuration } from "../../go/duration.ts";
 import { goQuote } from "../../go/text.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 
 /** Longer than the default timeout of any check, and shorter than that of a call between agents. */

@@ -1,8 +1,8 @@
 /** Finds the plugin's type for a check, and decides whether the check may use it. */
 import { checkKind, reservedCheckTypes } from "../../config/definitions/check-kind.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
+import { AgentError } from "../../errors/errors.ts";
 import type { CheckOutcome, CheckProblem, InternalCheckType, RunLimits } from "../../plugin/check-types.ts";
-import { AgentError } from "../../types/errors.ts";
 import { unsupportedOutcome } from "./runs.ts";
 
 export interface PluginCheckTypesOptions {

@@ -2,13 +2,13 @@
 
 import type { CheckStatus } from "../../catalog/model/records.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
+import { AgentError, badRequest, messageOf, unreachable } from "../../errors/errors.ts";
 import { redactUrl } from "../../go/http-url.ts";
 import { splitHostPort } from "../../go/ip.ts";
 import type { CheckOutcome, RunLimits } from "../../plugin/check-types.ts";
 import type { Clock, Datagrams, Host, HttpClient, ProcessRunner, Streams, Tls, TlsOptions } from "../../ports/mod.ts";
 import type { Address } from "../../ports/net.ts";
-import { text, utf8 } from "../../types/bytes.ts";
-import { AgentError, badRequest, messageOf, unreachable } from "../../types/errors.ts";
+import { text, utf8 } from "../../values/bytes.ts";
 import { scriptOutput, tailOutput, timedOutOutput } from "./output.ts";
 
 export interface RunDependencies {

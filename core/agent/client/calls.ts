@@ -25,14 +25,6 @@ import type { ReadMeta } from "../../api/store.ts";
 import { type Encodable, isMap, Malformed, type Value } from "../../codec/msgpack.ts";
 import type { ValueReader } from "../../codec/value-stream.ts";
 import { nanoseconds } from "../../endpoints/wire/values.ts";
-import { backoffDelay } from "../../limits/backoff.ts";
-import { isRetryElsewhereError, requestLimitBackoff } from "../../limits/request-limit-errors.ts";
-import { type ArrivingResponse, ResponseBudget } from "../../limits/response-budget.ts";
-import { type Clock, formatAddress, type Logger, type Metrics, type Random } from "../../ports/mod.ts";
-import { randomBetween } from "../../ports/random.ts";
-import { noResponseError, type RpcClient } from "../../rpc/client.ts";
-import { type ReadBody, readDecodedBody, readStreamedReplies } from "../../rpc/codec.ts";
-import type { Cancel } from "../../types/cancel.ts";
 import {
   AgentError,
   dialPrefix,
@@ -41,7 +33,15 @@ import {
   noKnownServersMessage,
   noLeader,
   rejected,
-} from "../../types/errors.ts";
+} from "../../errors/errors.ts";
+import { backoffDelay } from "../../limits/backoff.ts";
+import { isRetryElsewhereError, requestLimitBackoff } from "../../limits/request-limit-errors.ts";
+import { type ArrivingResponse, ResponseBudget } from "../../limits/response-budget.ts";
+import { type Clock, formatAddress, type Logger, type Metrics, type Random } from "../../ports/mod.ts";
+import { randomBetween } from "../../ports/random.ts";
+import { noResponseError, type RpcClient } from "../../rpc/client.ts";
+import { type ReadBody, readDecodedBody, readStreamedReplies } from "../../rpc/codec.ts";
+import type { Cancel } from "../../types/cancel.ts";
 import type { Millis } from "../../types/ids.ts";
 import { isConsulMethod } from "./consul-methods.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";

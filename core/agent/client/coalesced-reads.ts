@@ -7,9 +7,11 @@
  * A read never joins a call that has begun, and never waits for one. So its answer is as fresh as
  * that of a call of its own, with any consistency.
  */
+
+import { cancelledError } from "../../errors/cancellation.ts";
 import { type Clock, runSoon } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
-import { type Cancel, cancelledError } from "../../types/cancel.ts";
+import type { Cancel } from "../../types/cancel.ts";
 
 type Send<Result> = (cancel: Cancel | undefined) => Promise<Result>;
 

@@ -39,6 +39,7 @@ import {
   serviceIndexCall,
   subscribeMethod,
 } from "../../endpoints/subscribe.ts";
+import { type AgentError, hasErrorCode, isServerOutageError } from "../../errors/errors.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
 import type { Steps } from "../../limits/steps.ts";
@@ -48,10 +49,9 @@ import type { Clock, Timer } from "../../ports/clock.ts";
 import { type Random, randomBetween } from "../../ports/random.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { type Waiter, Waiters, type WaitOptions, withJitter } from "../../time/waiters.ts";
-import { copyOfText } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { type AgentError, hasErrorCode, isServerOutageError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
+import { copyOfText } from "../../values/bytes.ts";
 import { SharedResponses } from "../acl/shared-responses.ts";
 import type { ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";

@@ -14,8 +14,8 @@ import { caseInsensitiveKey } from "../../catalog/tables/table.ts";
 import { decodeRegistration, type SubscriptionEvents, type SubscriptionKey } from "../../endpoints/subscribe.ts";
 import type { Steps } from "../../limits/steps.ts";
 import { OrderedMap } from "../../structures/ordered-map.ts";
-import { type Bytes, equalBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { type Bytes, equalBytes } from "../../values/bytes.ts";
 
 /** The record and the JSON of an instance take about this many times its bytes on the wire. */
 const decodedWeight = 4;

@@ -18,12 +18,12 @@ import { sourceFromBytes, ValueReader } from "../../codec/value-stream.ts";
 import type { ListCall } from "../../endpoints/dispatch/method.ts";
 import type { ListField, ReadMethod } from "../../endpoints/dispatch/read-method.ts";
 import { decodeQueryMeta } from "../../endpoints/wire/query-options.ts";
+import { AgentError, assert } from "../../errors/errors.ts";
 import { inTurns, Turns } from "../../limits/turns.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { type ReadBody, readDecodedBody, responseBodyBytesMax } from "../../rpc/codec.ts";
 import { Unpacker } from "../../rpc/packed.ts";
 import { receiveStreamed } from "../../rpc/streamed-body.ts";
-import { AgentError, assert } from "../../types/errors.ts";
 
 /** Answers up to this size are short. Decoding and encoding them takes a few milliseconds. */
 const shortBytesMax = 256 * 1024;

@@ -6,6 +6,7 @@
 import type { AgentConfig } from "../../config/config.ts";
 import { nodeSessions } from "../../endpoints/session.ts";
 import { leaderCall, raftStatsCall } from "../../endpoints/status.ts";
+import { type AgentError, dialPrefix, hasErrorCode, isServerOutageError } from "../../errors/errors.ts";
 import type { ResponseBudget } from "../../limits/response-budget.ts";
 import { pauseAwareClock } from "../../ports/clock.ts";
 import {
@@ -19,7 +20,6 @@ import {
 } from "../../ports/mod.ts";
 import { RpcClient } from "../../rpc/client.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
-import { type AgentError, dialPrefix, hasErrorCode, isServerOutageError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { ServerAvailability } from "../acl/remote-resolver.ts";
 import { probeAvailability } from "./availability.ts";

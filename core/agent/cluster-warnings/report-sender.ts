@@ -5,8 +5,8 @@
  */
 import type { Member } from "../../api/cluster.ts";
 import { type Random, randomBetween, shuffle } from "../../ports/random.ts";
-import type { Bytes } from "../../types/bytes.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { Bytes } from "../../values/bytes.ts";
 import { startTag, warningsTag } from "../members/tags.ts";
 import { encodeReport, type ReportedWarning } from "./report.ts";
 

@@ -1,7 +1,7 @@
 /** The latest report of each agent that has warnings. A server keeps them in memory only. */
 import type { Member } from "../../api/cluster.ts";
-import type { Bytes } from "../../types/bytes.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { Bytes } from "../../values/bytes.ts";
 import { decodeReport, type ReportedWarning, type WarningReport } from "./report.ts";
 import { startOf } from "./report-sender.ts";
 

@@ -5,8 +5,8 @@
  */
 import { Fields } from "../../codec/fields.ts";
 import { decode, encode, Malformed, type Value } from "../../codec/msgpack.ts";
-import type { Bytes } from "../../types/bytes.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
+import type { Bytes } from "../../values/bytes.ts";
 import { knownWarningType } from "../../warnings/known-types.ts";
 import { catalogSyncFailing, serversUnreachable } from "../../warnings/network.ts";
 import { isOrHides, type Severity, type Warning } from "../../warnings/warnings.ts";

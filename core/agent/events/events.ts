@@ -17,14 +17,14 @@ import { type EventsApi, type EventToFire, remoteExecEvent, type UserEvent } fro
 import type { LocalApi } from "../../api/local.ts";
 import { Malformed } from "../../codec/msgpack.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { messageOf, rejected } from "../../errors/errors.ts";
 import { compileRegex, type LinearRegex } from "../../go/regexp.ts";
 import { userEventFilterBudget } from "../../limits/step-budget.ts";
 import type { Steps } from "../../limits/steps.ts";
 import { SerialQueue } from "../../limits/turns.ts";
 import { eventFilterLengthMax } from "../../limits/work-limits.ts";
 import { type Clock, type Crypto, type Logger, uuid } from "../../ports/mod.ts";
-import type { Bytes } from "../../types/bytes.ts";
-import { messageOf, rejected } from "../../types/errors.ts";
+import type { Bytes } from "../../values/bytes.ts";
 import { decodeUserEvent, encodeUserEvent, userEventVersion } from "./payload.ts";
 
 export interface EventsOptions {

@@ -6,7 +6,7 @@
 import type { UserEvent } from "../../api/events.ts";
 import { Fields } from "../../codec/fields.ts";
 import { decode, encode, Malformed } from "../../codec/msgpack.ts";
-import type { Bytes } from "../../types/bytes.ts";
+import type { Bytes } from "../../values/bytes.ts";
 
 /**
  * The version of the payloads that this agent writes. It reads later versions as if they were this

@@ -8,9 +8,9 @@
  */
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { LockDelay } from "../../catalog/model/records.ts";
+import { messageOf } from "../../errors/errors.ts";
 import type { Alarms, Clock, Logger } from "../../ports/mod.ts";
 import { type DeadlineEntry, DeadlineQueue } from "../../time/deadlines.ts";
-import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 

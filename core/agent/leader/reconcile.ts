@@ -25,10 +25,10 @@ import {
   type ServiceFields,
 } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { messageOf } from "../../errors/errors.ts";
 import { Turns } from "../../limits/turns.ts";
 import type { Clock, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
 import { omit } from "../../schema/table.ts";
-import { messageOf } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { foldCase, sameName } from "../../values/names.ts";
 import { memberNotReconciled } from "../../warnings/servers.ts";

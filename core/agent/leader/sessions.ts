@@ -9,13 +9,13 @@
 
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { SessionRecord } from "../../catalog/model/records.ts";
+import { messageOf } from "../../errors/errors.ts";
 import { parseDuration } from "../../go/duration.ts";
 import { backoffDelay } from "../../limits/backoff.ts";
 import { Turns } from "../../limits/turns.ts";
 import { missedDeadlineCutoff } from "../../ports/clock.ts";
 import type { Alarms, Clock, Logger, Metrics, Timer } from "../../ports/mod.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";
-import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 

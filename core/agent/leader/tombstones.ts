@@ -2,8 +2,9 @@
  * Deleted keys leave tombstones in the catalog, so that readers of a prefix notice the deletion.
  * The leader removes them after 15 minutes (Consul 1.8, tombstone_gc.go).
  */
+
+import { messageOf } from "../../errors/errors.ts";
 import type { Alarms, Clock, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
-import { messageOf } from "../../types/errors.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 

@@ -17,10 +17,10 @@ import {
   serviceDefaultsNameOf,
   withServiceConfig,
 } from "../../connect/service-config.ts";
+import { messageOf } from "../../errors/errors.ts";
 import { pause } from "../../ports/clock.ts";
 import type { Clock, Logger } from "../../ports/mod.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
-import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { JsonObject } from "../../types/json.ts";
 import { deepEqual } from "../../values/same.ts";

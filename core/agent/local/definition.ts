@@ -11,10 +11,10 @@ import type { AgentConfig } from "../../config/config.ts";
 import { reportedCheckType } from "../../config/definitions/check-kind.ts";
 import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../../config/definitions/definitions.ts";
 import { sidecarOf } from "../../config/definitions/sidecar.ts";
+import { type AgentError, rejected } from "../../errors/errors.ts";
 import { formatDuration } from "../../go/duration.ts";
 import { ipFamilyOf } from "../../go/ip.ts";
 import { omit } from "../../schema/table.ts";
-import { type AgentError, rejected } from "../../types/errors.ts";
 import type { JsonObject } from "../../types/json.ts";
 import { sameName } from "../../values/names.ts";
 

@@ -21,7 +21,8 @@ import {
 import { msgpackValueToJson } from "../../endpoints/wire/values.ts";
 import { mapFields, shapeVariant } from "../../schema/table.ts";
 import type { EpochMillis } from "../../types/ids.ts";
-import { isObject, type Json, type JsonObject, withoutEmpty } from "../../types/json.ts";
+import type { Json, JsonObject } from "../../types/json.ts";
+import { isObject, withoutEmpty } from "../../values/json.ts";
 import { serviceFields } from "./definition.ts";
 
 /** The content of one file. */

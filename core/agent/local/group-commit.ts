@@ -15,9 +15,9 @@
  */
 import type { CheckRecord } from "../../catalog/model/records.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
+import { AgentError, messageOf } from "../../errors/errors.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { mapConcurrently } from "../../time/map-concurrently.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
 import { checkKey, serviceKey } from "./local.ts";
 import type { LocalPersistence } from "./persisted.ts";

@@ -10,12 +10,13 @@
 import type { CheckRecord } from "../../catalog/model/records.ts";
 import { Malformed } from "../../codec/msgpack.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
+import { messageOf } from "../../errors/errors.ts";
 import { Turns } from "../../limits/turns.ts";
 import type { Clock, Crypto, FileStore, Logger } from "../../ports/mod.ts";
-import { type Bytes, strictText, toHex, utf8 } from "../../types/bytes.ts";
-import { messageOf } from "../../types/errors.ts";
 import type { EpochMillis } from "../../types/ids.ts";
-import { isObject, type Json, type JsonObject } from "../../types/json.ts";
+import type { Json, JsonObject } from "../../types/json.ts";
+import { type Bytes, strictText, toHex, utf8 } from "../../values/bytes.ts";
+import { isObject } from "../../values/json.ts";
 import { registrationNotLoaded } from "../../warnings/configuration.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 import {

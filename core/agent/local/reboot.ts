@@ -20,15 +20,15 @@ import { dependsOnNodeHealth, serfHealth } from "../../catalog/model/check-ids.t
 import type { Command, NewSession, TxnOp } from "../../catalog/model/commands.ts";
 import type { QueryResults } from "../../catalog/model/queries.ts";
 import type { CheckRecord, NodeRecord, SessionRecord } from "../../catalog/model/records.ts";
+import { type AgentError, hasErrorCode, messageOf, rejected } from "../../errors/errors.ts";
 import { backoffDelay } from "../../limits/backoff.ts";
 import { pause } from "../../ports/clock.ts";
 import type { Clock, FileStore, Logger, Timer } from "../../ports/mod.ts";
 import { omit } from "../../schema/table.ts";
 import { lanSnapshotFile, wasContinuedBySerf } from "../../serf/snapshot.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
-import { emptyBytes, text, utf8 } from "../../types/bytes.ts";
-import { type AgentError, hasErrorCode, messageOf, rejected } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
+import { emptyBytes, text, utf8 } from "../../values/bytes.ts";
 import { sameName } from "../../values/names.ts";
 import { rebootCleanupFailing } from "../../warnings/configuration.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";

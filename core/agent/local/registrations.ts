@@ -31,12 +31,12 @@ import {
   validateTaggedAddresses,
 } from "../../config/definitions/validate.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
+import { AgentError, badRequest, messageOf, rejected } from "../../errors/errors.ts";
 import type { CheckProblem } from "../../plugin/check-types.ts";
 import type { Hooks } from "../../plugin/hooks.ts";
 import type { Clock, Random, Timer } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
 import type { Logger } from "../../ports/telemetry.ts";
-import { AgentError, badRequest, messageOf, rejected } from "../../types/errors.ts";
 import { NameMap, sameName } from "../../values/names.ts";
 import { checkCannotRun } from "../../warnings/configuration.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";

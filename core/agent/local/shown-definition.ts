@@ -1,7 +1,7 @@
 /** A check's definition as anybody may see it. */
 import type { CheckRunReport } from "../../api/local.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
-import { unreachable } from "../../types/errors.ts";
+import { unreachable } from "../../errors/errors.ts";
 import { type CheckPlan, planCheck } from "../checks/plan.ts";
 
 /** `definition` is undefined for a check that nothing triggers, such as that of maintenance. */

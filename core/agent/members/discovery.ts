@@ -11,11 +11,11 @@
 import type { InternalClusterApi } from "../../api/cluster.ts";
 import type { AutoJoinResult, AutoJoinSource, AutoJoinSourceFactory } from "../../api/discovery.ts";
 import { isAutoJoinEntry, parseAutoJoinEntry } from "../../config/discovery-text.ts";
+import { messageOf, rejected } from "../../errors/errors.ts";
 import { Backoff } from "../../limits/backoff.ts";
 import { pause } from "../../ports/clock.ts";
 import { type Clock, formatAddress, type Logger, type Random, shuffle } from "../../ports/mod.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
-import { messageOf, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { deepEqual } from "../../values/same.ts";
 

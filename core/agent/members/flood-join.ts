@@ -6,8 +6,8 @@
  * are joined as a whole. (Consul 1.8, agent/router/serf_flooder.go)
  */
 import type { Member } from "../../api/cluster.ts";
+import { messageOf } from "../../errors/errors.ts";
 import { type Clock, formatAddress, type Logger, type Timer } from "../../ports/mod.ts";
-import { messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { serversAmong } from "./servers.ts";
 

@@ -9,10 +9,11 @@
  *
  * Only answers to this agent's own probes count, so a stranger's packets cannot cause a warning.
  */
+
+import { closedLocallyError } from "../../errors/errors.ts";
 import { type Address, type Clock, formatAddress, type Streams } from "../../ports/mod.ts";
 import type { Pool } from "../../serf/pool.ts";
 import type { Reachability } from "../../swim/swim.ts";
-import { closedLocallyError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { type Problem, WarningGroup } from "../../warnings/group.ts";
 import {

@@ -14,12 +14,12 @@
  * with the wrong key.
  */
 import type { AgentConfig } from "../../config/config.ts";
+import { AgentError, messageOf } from "../../errors/errors.ts";
 import { parseLiteralJson } from "../../go/json.ts";
 import { decodeAs, slice, string } from "../../go/json-decode.ts";
 import type { FileStore, Logger } from "../../ports/mod.ts";
 import { Keyring, keysMax } from "../../swim/keyring.ts";
-import { type Bytes, equalBytes, fromBase64, text, utf8 } from "../../types/bytes.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
+import { type Bytes, equalBytes, fromBase64, text, utf8 } from "../../values/bytes.ts";
 
 /** The keys of one pool, and the function that stores changes. */
 export interface PoolKeys {

@@ -14,10 +14,10 @@ import type { AclApi } from "../../api/acl.ts";
 import type { KeyringApi, KeyringRequest, KeyringResponse } from "../../api/keyring.ts";
 import { tokenForRemote } from "../../api/remote-datacenter.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { AgentError, messageOf, rejected } from "../../errors/errors.ts";
 import type { KeySummary } from "../../serf/keys.ts";
 import type { Pool } from "../../serf/pool.ts";
-import { fromBase64 } from "../../types/bytes.ts";
-import { AgentError, messageOf, rejected } from "../../types/errors.ts";
+import { fromBase64 } from "../../values/bytes.ts";
 import type { Members } from "./members.ts";
 
 export interface KeyringOptions {

@@ -21,16 +21,16 @@ import {
   type Member,
 } from "../../api/cluster.ts";
 import type { AgentConfig, ListenAddress } from "../../config/config.ts";
+import { AgentError, messageOf, rejected } from "../../errors/errors.ts";
 import { formatMultiError } from "../../go/text.ts";
 import { type Address, type FileStore, formatAddress, type Logger, type Runtime, type Storage } from "../../ports/mod.ts";
 import type { CallOutcome } from "../../serf/calls.ts";
 import type { MemberEventKind } from "../../serf/members.ts";
 import type { Pool, PoolEvent, PoolOptions } from "../../serf/pool.ts";
-import { type Bytes, emptyBytes, text, utf8 } from "../../types/bytes.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
-import { AgentError, messageOf, rejected } from "../../types/errors.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
+import { type Bytes, emptyBytes, text, utf8 } from "../../values/bytes.ts";
 import { FloodJoin } from "./flood-join.ts";
 import { type Keyrings, openKeyrings } from "./keyring-files.ts";
 import type { GossipPoolOptions } from "./pool.ts";

@@ -4,10 +4,10 @@
  */
 
 import type { AgentConfig } from "../../config/config.ts";
+import { AgentError } from "../../errors/errors.ts";
 import type { FileStore, Logger, Runtime } from "../../ports/mod.ts";
 import { createPool, type Pool, type PoolEvent, type PoolOptions } from "../../serf/pool.ts";
 import { lanSnapshotFile } from "../../serf/snapshot.ts";
-import { AgentError } from "../../types/errors.ts";
 import type { StringMap } from "../../types/json.ts";
 import { type PoolKeys, poolEncryption } from "./keyring-files.ts";
 import { cidrAndReconnectConfig, lanRejectReason, wanRejectReason } from "./servers.ts";

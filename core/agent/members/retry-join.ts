@@ -22,10 +22,10 @@
 import type { InternalClusterApi } from "../../api/cluster.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { isAutoJoinEntry } from "../../config/discovery-text.ts";
+import { AgentError, messageOf } from "../../errors/errors.ts";
 import { Backoff } from "../../limits/backoff.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { mapConcurrently } from "../../time/map-concurrently.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { Problem } from "../../warnings/group.ts";
 import { AddressDiscovery, type AddressDiscoveryOptions, discoveryTimeout } from "./discovery.ts";

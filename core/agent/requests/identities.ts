@@ -8,9 +8,10 @@ import type { Member } from "../../api/cluster.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
-import type { AuditToken, TokenLookup } from "../../types/audit.ts";
+import type { AuditToken } from "../../types/audit.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { TokenLookup } from "../../values/audit.ts";
 import { isSameSecret } from "../acl/secret-map.ts";
 
 /** Beyond so many lookups in progress, a token that is not cached stays unidentified. */

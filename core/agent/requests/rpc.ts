@@ -3,11 +3,12 @@ import { anonymousToken } from "../../acl/acl.ts";
 import type { RequestsApi } from "../../api/requests.ts";
 import type { Fields } from "../../codec/fields.ts";
 import { subscribeMethod } from "../../endpoints/subscribe.ts";
+import { errorCodeOf } from "../../errors/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { RpcCall, RpcObserver } from "../../rpc/server.ts";
-import { type AuditDetails, type AuditTarget, shortId } from "../../types/audit.ts";
-import { errorCodeOf } from "../../types/errors.ts";
+import type { AuditTarget } from "../../types/audit.ts";
 import type { Millis } from "../../types/ids.ts";
+import { type AuditDetails, shortId } from "../../values/audit.ts";
 
 /**
  * The methods that are audited. Coordinate.Update and Session.Renew are left out: every agent and

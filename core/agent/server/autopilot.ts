@@ -14,7 +14,7 @@ import type { Catalog } from "../../catalog/catalog.ts";
 import type { AutopilotRecord, AutopilotSettings } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { clusterHealthCall, configureAutopilotCall, getAutopilotConfigCall } from "../../endpoints/autopilot.ts";
-import { rejected } from "../../types/errors.ts";
+import { rejected } from "../../errors/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { ClientStore } from "../client/store.ts";
 import type { ClusterHealthMonitor } from "../leader/health.ts";

@@ -21,6 +21,7 @@ import { type BlockingOptions, type CachedResult, type ReadMeta, type SharedRead
 import type { Catalog } from "../../catalog/catalog.ts";
 import { isFound, type Query, type QueryKind, type QueryOf, type QueryResults, type Topic } from "../../catalog/model/queries.ts";
 import type { Subscription, Unwatch } from "../../catalog/tables/watch.ts";
+import { type AgentError, shuttingDown } from "../../errors/errors.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
 import type { RefusalLog } from "../../limits/refusal-log.ts";
@@ -28,7 +29,6 @@ import { type Clock, runSoon } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
 import type { WatchMemory } from "../../time/transfer.ts";
 import { type Waiter, Waiters, type WaitOptions, withJitter } from "../../time/waiters.ts";
-import { type AgentError, shuttingDown } from "../../types/errors.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 import { LargeReadQueue, type RenderedResult } from "./long-reads.ts";
 import { ResultStreams } from "./result-streams.ts";

@@ -23,12 +23,12 @@ import { capacityForState, inMebibytes, logBytesMin, logOverheadBytes, logShareB
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Retention } from "../../catalog/model/changes.ts";
 import type { Command } from "../../catalog/model/commands.ts";
+import { AgentError, messageOf } from "../../errors/errors.ts";
 import type { Clock, Logger, Metrics, Timer } from "../../ports/mod.ts";
 import type { DiskSpace, Storage } from "../../ports/storage.ts";
 import { majority } from "../../raft/quorum.ts";
 import { logSharesMax, type SmallDisk } from "../../raft/snapshots.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
-import { AgentError, messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import { diskFull, diskLow } from "../../warnings/resources.ts";
 import { diskState } from "../../warnings/thresholds.ts";

@@ -19,13 +19,14 @@
  */
 
 import type { AgentConfig } from "../../config/config.ts";
+import { cancelledError } from "../../errors/cancellation.ts";
+import { AgentError, dialPrefix, leadershipLostMessage, noLeader, shuttingDown, tooManyHeldError } from "../../errors/errors.ts";
 import { backoffDelay } from "../../limits/backoff.ts";
 import type { RefusalLog } from "../../limits/refusal-log.ts";
 import { isRetryLaterError, requestLimitBackoff } from "../../limits/request-limit-errors.ts";
 import type { Clock, Timer } from "../../ports/mod.ts";
 import { delayedCancel } from "../../time/delayed-cancel.ts";
-import { type Cancel, cancelledError } from "../../types/cancel.ts";
-import { AgentError, dialPrefix, leadershipLostMessage, noLeader, shuttingDown, tooManyHeldError } from "../../types/errors.ts";
+import type { Cancel } from "../../types/cancel.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { RaftNode, WritePosition } from "./raft/raft-node.ts";
 

@@ -9,10 +9,10 @@
  * follower may hear each of them, late or without the entries.
  */
 import { behindAfter } from "../../api/store.ts";
+import { type AgentError, hasErrorCode, noLeader, tooManyHeldError } from "../../errors/errors.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { type AgentError, hasErrorCode, noLeader, tooManyHeldError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 

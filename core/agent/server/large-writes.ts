@@ -8,12 +8,13 @@
  * after any failure. If a leader does not know the first pieces, it answers that it does not lead,
  * which makes the follower begin again.
  */
+
+import { AgentError, badRequest, noLeader } from "../../errors/errors.ts";
 import type { Clock, Timer } from "../../ports/mod.ts";
 import { entryPiece } from "../../raft/messages.ts";
 import { Assembler, commandBytesMax, splitIntoPieces, unsplitBytesMax } from "../../raft/pieces.ts";
-import type { Bytes } from "../../types/bytes.ts";
-import { AgentError, badRequest, noLeader } from "../../types/errors.ts";
 import type { Millis, NodeId, Term } from "../../types/ids.ts";
+import type { Bytes } from "../../values/bytes.ts";
 import type { PeerRequests, ServerRequest } from "./peer-requests.ts";
 
 type WritePiece = Extract<ServerRequest, { readonly kind: "writePiece" }>;

@@ -17,14 +17,15 @@ import { type ReadMeta, type SharedRead, withFilteredFlag } from "../../api/stor
 import type { Catalog } from "../../catalog/catalog.ts";
 import { isFound, type QueryKind, resultFromItems, type StreamedEvaluation } from "../../catalog/model/queries.ts";
 import type { Subscription } from "../../catalog/tables/watch.ts";
+import { cancelledError } from "../../errors/cancellation.ts";
+import { AgentError, shuttingDown } from "../../errors/errors.ts";
 import type { RefusalLog } from "../../limits/refusal-log.ts";
 import type { Steps } from "../../limits/steps.ts";
 import { inTurns, Turns } from "../../limits/turns.ts";
 import { turnMax } from "../../limits/work-limits.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
 import { delayedCancel } from "../../time/delayed-cancel.ts";
-import { type Cancel, cancelledError } from "../../types/cancel.ts";
-import { AgentError, shuttingDown } from "../../types/errors.ts";
+import type { Cancel } from "../../types/cancel.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 
 /**

@@ -8,9 +8,9 @@
 import type { AgentConfig } from "../../config/config.ts";
 import { argsOf, type Call } from "../../endpoints/dispatch/method.ts";
 import { type RaftStats, raftStatsCall } from "../../endpoints/status.ts";
+import { AgentError, noLeader } from "../../errors/errors.ts";
 import type { Peers } from "../../peers/peers.ts";
 import type { RpcClient } from "../../rpc/client.ts";
-import { AgentError, noLeader } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import type { DiskBudget } from "./disk-budget.ts";
 import type { RaftNode } from "./raft/raft-node.ts";

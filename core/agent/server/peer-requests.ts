@@ -16,12 +16,13 @@
 
 import type { CommandResult } from "../../catalog/model/commands.ts";
 import { encode, tryDecode } from "../../codec/cbor.ts";
+import { rejected } from "../../errors/errors.ts";
 import type { Peers } from "../../peers/peers.ts";
 import { serversMax } from "../../raft/membership.ts";
 import { pieceBytesMax } from "../../raft/pieces.ts";
-import type { Bytes } from "../../types/bytes.ts";
-import { rejected } from "../../types/errors.ts";
-import { asNodeIdList, asNonNegativeInteger, type LogIndex, type Millis, type NodeId, type Term } from "../../types/ids.ts";
+import type { LogIndex, Millis, NodeId, Term } from "../../types/ids.ts";
+import type { Bytes } from "../../values/bytes.ts";
+import { asNodeIdList, asNonNegativeInteger } from "../../values/ids.ts";
 
 export type ServerRequest =
   /**

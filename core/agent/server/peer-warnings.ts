@@ -4,12 +4,13 @@
  * A failed connection counts only while gossip says that the other server runs. So a server that is
  * being restarted causes no warning.
  */
+
+import { messageOf } from "../../errors/errors.ts";
 import type { Peers } from "../../peers/peers.ts";
 import { type Clock, formatAddress } from "../../ports/mod.ts";
 import { majority } from "../../raft/quorum.ts";
 import { tlsWarningFor } from "../../tls/failures.ts";
 import type { AgentTls } from "../../tls/tls.ts";
-import { messageOf } from "../../types/errors.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
 import { type Problem, WarningGroup } from "../../warnings/group.ts";
 import {

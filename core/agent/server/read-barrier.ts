@@ -13,10 +13,11 @@
  */
 import { behindAfter, type Consistency, outageHoldTimeout } from "../../api/store.ts";
 import type { AgentConfig } from "../../config/config.ts";
+import { AgentError, hasErrorCode, noLeader } from "../../errors/errors.ts";
 import { type Clock, pauseAwareClock } from "../../ports/clock.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
-import { AgentError, hasErrorCode, noLeader } from "../../types/errors.ts";
-import { asNonNegativeInteger, type LogIndex, type Millis } from "../../types/ids.ts";
+import type { LogIndex, Millis } from "../../types/ids.ts";
+import { asNonNegativeInteger } from "../../values/ids.ts";
 import type { CancelMode, LeaderForwarder } from "./forward.ts";
 import type { LagMonitor } from "./lag.ts";
 import type { PeerRequests } from "./peer-requests.ts";

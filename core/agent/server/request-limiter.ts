@@ -13,11 +13,11 @@ import type { Command } from "../../catalog/model/commands.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { readMethods } from "../../endpoints/methods.ts";
+import { AgentError } from "../../errors/errors.ts";
 import { RateLimit } from "../../limits/rate-limit.ts";
 import { RefusalLog } from "../../limits/refusal-log.ts";
 import { retryElsewhereMessage, retryLaterMessage } from "../../limits/request-limit-errors.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
-import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 

@@ -8,12 +8,13 @@
 import { encodeAsRead, type StreamedResult } from "../../api/large-results.ts";
 import { type CachedResult, type SharedRead, type StreamOptions, withFilteredFlag } from "../../api/store.ts";
 import { type QueryKind, resultFromItems, type StreamedEvaluation } from "../../catalog/model/queries.ts";
+import { cancelledError, unlessCancelled } from "../../errors/cancellation.ts";
+import { AgentError, assert } from "../../errors/errors.ts";
 import type { Steps } from "../../limits/steps.ts";
 import { inTurns } from "../../limits/turns.ts";
 import { transferStallMax, type WatchMemory, withTransferLimits } from "../../time/transfer.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
-import { type Cancel, cancelledError, unlessCancelled } from "../../types/cancel.ts";
-import { AgentError, assert } from "../../types/errors.ts";
+import type { Cancel } from "../../types/cancel.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { type LargeReadQueueOptions, largeReadsRefusal } from "./long-reads.ts";
 

@@ -35,13 +35,13 @@ import {
 import { tryDecodeZeroCopy } from "../../codec/cbor.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
+import { AgentError, badRequest, noLeader, unreachable } from "../../errors/errors.ts";
 import type { RefusalLog } from "../../limits/refusal-log.ts";
 import type { QueryPrerequisite } from "../../plugin/server.ts";
 import type { Clock } from "../../ports/mod.ts";
-import type { Bytes } from "../../types/bytes.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, badRequest, noLeader, unreachable } from "../../types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
+import type { Bytes } from "../../values/bytes.ts";
 import type { SessionExpiry } from "../leader/sessions.ts";
 import { QueryCache, type QueryCacheOptions } from "./blocking-queries.ts";
 import { type CancelMode, forwardedErrorPrefix, LeaderForwarder, type LeaderForwarderOptions, mayTryAgain } from "./forward.ts";

@@ -3,8 +3,9 @@
  * proposers at once could break: names and secrets are unique, and an auth method outlives its
  * binding rules and its tokens. Links may be dead, because replication keeps no order.
  */
+
+import { unreachable } from "../../errors/errors.ts";
 import { goQuote } from "../../go/text.ts";
-import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { AclCommand, TaggedAclRecord } from "../model/acl-records.ts";
 import { CommandRejected } from "../model/command-rejected.ts";

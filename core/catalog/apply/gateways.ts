@@ -14,8 +14,8 @@ import {
 } from "../../connect/gateways.ts";
 import { filterInSteps, rowsBetweenPauses, type Steps, sortInSteps } from "../../limits/steps.ts";
 import { singleTurnGatewayLinksMax } from "../../limits/work-limits.ts";
-import { compareAsUtf8 } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { compareAsUtf8 } from "../../values/bytes.ts";
 import { listedSpelling, NameMap } from "../../values/names.ts";
 import type { ConfigEntryRecord, GatewayLinkRecord } from "../model/connect-records.ts";
 import { type DeferredEvaluation, nonZeroIndex, type Topic } from "../model/queries.ts";

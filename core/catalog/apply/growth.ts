@@ -3,9 +3,9 @@
  * disk is full. The answer is for the leader alone, and may be outdated when a command is applied.
  */
 
+import { unreachable } from "../../errors/errors.ts";
 import { toWellFormed } from "../../go/text.ts";
 import { memoryFullCheckOutputMax } from "../../limits/work-limits.ts";
-import { unreachable } from "../../types/errors.ts";
 import type { Command, RegisterCommand, TxnOp } from "../model/commands.ts";
 import type { CheckFields, ServiceFields } from "../model/records.ts";
 import type { RowLookup } from "../model/rows.ts";

@@ -24,7 +24,7 @@ import {
 import { goQuote } from "../../go/text.ts";
 import { intentionsPerDestinationMax } from "../../limits/work-limits.ts";
 import type { LogIndex } from "../../types/ids.ts";
-import { isZeroValue } from "../../types/json.ts";
+import { isZeroValue } from "../../values/json.ts";
 import { deepEqual } from "../../values/same.ts";
 import { CommandRejected, nonExistentMessage } from "../model/command-rejected.ts";
 import type { ConnectCommandOf, IntentionRecord } from "../model/connect-records.ts";

@@ -3,7 +3,7 @@
  * catalog never notice them.
  */
 
-import { unreachable } from "../../types/errors.ts";
+import { unreachable } from "../../errors/errors.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import type { JoinCodeCommand } from "../model/commands.ts";
 import { joinCodesMax, statusOf, tooManyJoinCodesMessage, withJoinCodeUseCounted } from "../model/join-code-records.ts";

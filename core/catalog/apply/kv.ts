@@ -9,11 +9,11 @@
  * A write that changes nothing is skipped: the index does not move, and nobody is woken.
  */
 
+import { unreachable } from "../../errors/errors.ts";
 import { goQuote } from "../../go/text.ts";
 import { hasOwnSlab } from "../../structures/packed-rows.ts";
-import { type Bytes, equalBytes } from "../../types/bytes.ts";
-import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { type Bytes, equalBytes } from "../../values/bytes.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import type { KvOp } from "../model/commands.ts";
 import type { KvRecord, SessionRecord } from "../model/records.ts";

@@ -4,11 +4,12 @@
  *
  * Every operation runs, so that all errors are reported at once. A single error undoes everything.
  */
+
+import { unreachable } from "../../errors/errors.ts";
 import { goQuote } from "../../go/text.ts";
 import { type KvTreeLimits, writeTxnTreesMax } from "../../limits/work-limits.ts";
-import { emptyBytes } from "../../types/bytes.ts";
-import { unreachable } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { emptyBytes } from "../../values/bytes.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import { isTreeRead, type KvTxnOp, type TxnOp, type TxnResult } from "../model/commands.ts";
 import type { KvRecord, LeaderTime, NodeRecord } from "../model/records.ts";

@@ -9,13 +9,13 @@
  * map is unequal to every value, and empty.
  */
 
+import { type AgentError, rejected, unreachable } from "../../errors/errors.ts";
 import { parseBool, parseInt64 } from "../../go/numbers.ts";
 import { compileRegex } from "../../go/regexp.ts";
 import { goQuote } from "../../go/text.ts";
 import { type StepBudget, searchSteps } from "../../limits/step-budget.ts";
 import { type Shape, type StructShape, zeroOf } from "../../schema/schema.ts";
 import { fieldGetter, type RecordShape } from "../../schema/table.ts";
-import { type AgentError, rejected, unreachable } from "../../types/errors.ts";
 import { type Expression, type Operator, parseFilter } from "./filter-parser.ts";
 
 export type Predicate<Row> = (row: Row) => boolean;

@@ -13,8 +13,9 @@
  * - A reader gets every change after its cursor once and in order, or else a `reset`.
  * - A replaced or deleted value of a key is kept only while the history is on for that key.
  */
+
+import { badRequest } from "../../errors/errors.ts";
 import { goQuote } from "../../go/text.ts";
-import { badRequest } from "../../types/errors.ts";
 import type { LogIndex, Term } from "../../types/ids.ts";
 import type { CheckRecord, KvRecord, LeaderTime, NodeRecord, ServiceRecord, SessionRecord } from "./records.ts";
 

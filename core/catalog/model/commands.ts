@@ -6,10 +6,10 @@
  * that depends on them, such as IDs and times.
  */
 
-import type { Bytes } from "../../types/bytes.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
+import type { Bytes } from "../../values/bytes.ts";
 import type { AclCommand } from "./acl-records.ts";
 import type { Leader, Retention } from "./changes.ts";
 import type { ConnectCommand } from "./connect-records.ts";

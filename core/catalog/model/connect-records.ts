@@ -4,7 +4,7 @@ import type { ChainRequest, DiscoveryChain } from "../../connect/discovery-chain
 import type { GatewayServiceLink } from "../../connect/gateways.ts";
 import type { Intention, IntentionEnd, IntentionEnds, Side } from "../../connect/intentions.ts";
 import type { ServiceConfig, ServiceConfigRequest } from "../../connect/service-config.ts";
-import { AgentError } from "../../types/errors.ts";
+import { AgentError } from "../../errors/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import type { CaFields, CaRootRecord } from "./ca-records.ts";

@@ -1,6 +1,7 @@
 /** A prepared query under Consul's field names. JSON, the wire and snapshots share them. */
-import { compareAsUtf8 } from "../../types/bytes.ts";
+
 import type { JsonObject, StringMap } from "../../types/json.ts";
+import { compareAsUtf8 } from "../../values/bytes.ts";
 import type { PreparedQuery, ServiceQuery } from "./connect-records.ts";
 import type { Indexed } from "./records.ts";
 

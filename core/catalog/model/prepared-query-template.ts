@@ -2,12 +2,14 @@
  * Fills in a template for the name that was asked. Between `${` and `}` stands a variable or
  * `match(N)`: the part of HashiCorp's language HIL that Consul documents. `$${` is a literal `${`.
  */
+
+import { rejected } from "../../errors/errors.ts";
 import { parseInt64 } from "../../go/numbers.ts";
 import { compileGroupFinder, type GroupFinder } from "../../go/regexp.ts";
 import { StepBudget } from "../../limits/step-budget.ts";
 import { queryTemplateLimits } from "../../limits/work-limits.ts";
-import { rejected } from "../../types/errors.ts";
-import { isObject, type Json } from "../../types/json.ts";
+import type { Json } from "../../types/json.ts";
+import { isObject } from "../../values/json.ts";
 import type { PreparedQuery, ServiceQuery } from "./connect-records.ts";
 
 const interpolation = /\$\$\{|\$\{([^}]*)(\}?)/g;

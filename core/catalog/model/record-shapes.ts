@@ -11,7 +11,7 @@ import { choice, flag, list, map, millis, pointer, type Shape, struct, tested, t
 import type { Shapes } from "../../schema/table.ts";
 import { isRecord, isValid } from "../../schema/validate.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
-import { isUint64 } from "../../types/ids.ts";
+import { isUint64 } from "../../values/ids.ts";
 import { deepEqual } from "../../values/same.ts";
 import type { AclTable, PolicyOrRoleLink, RuleSources, TokenRecord, UnindexedAclRecord } from "./acl-records.ts";
 import type { CaFields, CaRoot } from "./ca-records.ts";

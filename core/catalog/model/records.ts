@@ -3,9 +3,10 @@
  * Consul's names, and `core/endpoints` under the wire's. All records are immutable: a change
  * replaces them.
  */
-import type { Bytes } from "../../types/bytes.ts";
+
 import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
 import type { JsonObject, StringMap } from "../../types/json.ts";
+import type { Bytes } from "../../values/bytes.ts";
 
 export interface Indexed {
   readonly createIndex: LogIndex;

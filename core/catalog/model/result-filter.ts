@@ -2,7 +2,7 @@
  * Filters one evaluation to the rows that its reader may see. That comes before filters, sorting
  * and grouping, because their results would reveal the other rows.
  */
-import { unreachable } from "../../types/errors.ts";
+import { unreachable } from "../../errors/errors.ts";
 import type { RecordChange } from "./changes.ts";
 import type { TxnResult } from "./commands.ts";
 import {

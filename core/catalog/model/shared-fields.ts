@@ -2,7 +2,7 @@
  * Lets a new row use the memory of equal values that the catalog holds already. Each decoded row
  * has its own copy of its node's name, of its status and so on. No value changes.
  */
-import { isZeroValue } from "../../types/json.ts";
+import { isZeroValue } from "../../values/json.ts";
 import { deepEqual } from "../../values/same.ts";
 import type { CheckRecord, NodeRecord, ServiceRecord } from "./records.ts";
 

@@ -1,5 +1,5 @@
 /** UUIDs, read and refused exactly as by the two UUID libraries that Consul uses. */
-import { utf8 } from "../../types/bytes.ts";
+import { utf8 } from "../../values/bytes.ts";
 
 /**
  * A UUID as a key: its hex digits without hyphens, so that keys have the same order and prefixes as

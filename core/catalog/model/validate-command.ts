@@ -13,6 +13,7 @@ import { hasStoredEntryShape } from "../../connect/entry-rules.ts";
 import { entryKinds } from "../../connect/entry-schema.ts";
 import { proxyShape } from "../../connect/proxy-shape.ts";
 import { intentionsFromEntry, intentionsKind } from "../../connect/service-intentions.ts";
+import { badRequest } from "../../errors/errors.ts";
 import {
   arrayOf,
   json,
@@ -32,7 +33,6 @@ import {
 } from "../../schema/rules.ts";
 import { choice, flag, millis, text, time, uint } from "../../schema/schema.ts";
 import { type AnyRecord, propertyShapes } from "../../schema/table.ts";
-import { badRequest } from "../../types/errors.ts";
 import type { TaggedAclRecord } from "./acl-records.ts";
 import type { CaFields } from "./ca-records.ts";
 import type { Leader, Retention } from "./changes.ts";

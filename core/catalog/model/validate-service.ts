@@ -4,8 +4,8 @@
  */
 import { formatMultiError } from "../../go/text.ts";
 import { checkKeyNamesTotalLengthMax } from "../../limits/work-limits.ts";
-import { exceedsUtf8Length } from "../../types/bytes.ts";
 import type { StringMap } from "../../types/json.ts";
+import { exceedsUtf8Length } from "../../values/bytes.ts";
 import { validateServicePorts } from "./ports.ts";
 import type { Locality, ServiceFields } from "./records.ts";
 

@@ -1,7 +1,7 @@
 /** Evaluates the queries of ACLs. The answers hold secrets and expired tokens. */
 
+import { unreachable } from "../../errors/errors.ts";
 import { finish, type Steps } from "../../limits/steps.ts";
-import { unreachable } from "../../types/errors.ts";
 import type {
   AclListQueryKind,
   AclQuery,

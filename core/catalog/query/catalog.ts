@@ -1,7 +1,7 @@
 /** Reads of nodes, of services by node or name, and of checks. */
 import { filterBudget } from "../../limits/step-budget.ts";
 import { filterInSteps, rowsBetweenPauses, type Steps, sortInSteps, visitAll } from "../../limits/steps.ts";
-import { compareAsUtf8 } from "../../types/bytes.ts";
+import { compareAsUtf8 } from "../../values/bytes.ts";
 import { foldCase, listedSpelling } from "../../values/names.ts";
 import { compileFilter } from "../filter/filter.ts";
 import { checkFields, instanceFields, nodeFields, serviceFields } from "../filter/filter-fields.ts";

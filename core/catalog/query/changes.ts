@@ -11,8 +11,8 @@
 
 import { rowsBetweenPauses } from "../../limits/steps.ts";
 import { changesPageBytes, singleTurnBytesMax } from "../../limits/work-limits.ts";
-import { emptyBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { emptyBytes } from "../../values/bytes.ts";
 import { foldCase } from "../../values/names.ts";
 import {
   type Change,

@@ -10,9 +10,9 @@
  * The permissions of a query are in core/agent/acl/queries.ts.
  */
 
+import { AgentError } from "../../errors/errors.ts";
 import type { Steps } from "../../limits/steps.ts";
 import { preparedQueryJsonLengthMax, singleTurnBytesMax, singleTurnRowsMax } from "../../limits/work-limits.ts";
-import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { isConfigEntryListLong, queryConfigEntries, queryConfigEntry, queryServiceConfig } from "../apply/config-entries.ts";
 import { queryCaRoots } from "../apply/connect-ca.ts";

@@ -1,6 +1,6 @@
 import { type ConfigEntryLookup, type DiscoveryChain, withTcpDefault } from "../../connect/discovery-chain.ts";
 import { compileChain } from "../../connect/discovery-chain-compiler.ts";
-import { AgentError } from "../../types/errors.ts";
+import { AgentError } from "../../errors/errors.ts";
 import { trustDomainOf } from "../apply/connect-ca.ts";
 import type { Evaluation, QueryOf, Topic } from "../model/queries.ts";
 import { entryFinder } from "../tables/entry-finder.ts";

@@ -1,9 +1,9 @@
 /** The queries about intentions. */
 import { byPrecedence, exactAndWildcardEnds, toLegacyIntention } from "../../connect/intentions.ts";
+import { rejected } from "../../errors/errors.ts";
 import { filterBudget } from "../../limits/step-budget.ts";
 import { filterInSteps, type Steps, sortInSteps } from "../../limits/steps.ts";
 import { intentionMatchNamesMax, singleTurnRowsMax } from "../../limits/work-limits.ts";
-import { rejected } from "../../types/errors.ts";
 import { findIntention, hasMoreIntentionsThan, intentionBetween, intentionsByExactName } from "../apply/intentions.ts";
 import { compileFilter } from "../filter/filter.ts";
 import { intentionFields } from "../filter/filter-fields.ts";

@@ -1,8 +1,8 @@
 /** Reads of prepared queries, and of the instances that one of them selects in this datacenter. */
 
+import { rejected } from "../../errors/errors.ts";
 import { filterInSteps, type Steps, visitAll } from "../../limits/steps.ts";
 import { preparedQueryNameLengthMax } from "../../limits/work-limits.ts";
-import { rejected } from "../../types/errors.ts";
 import { findQueryByName } from "../apply/prepared-queries.ts";
 import type { DistanceRankedInstance, PreparedQueryRecord, ServiceQuery } from "../model/connect-records.ts";
 import { renderQueryTemplate } from "../model/prepared-query-template.ts";

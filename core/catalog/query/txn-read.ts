@@ -3,8 +3,8 @@
  * while commands are applied.
  */
 
+import { type AgentError, rejected } from "../../errors/errors.ts";
 import { readTxnTreesMax, singleTurnBytesMax, singleTurnRowsMax } from "../../limits/work-limits.ts";
-import { type AgentError, rejected } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { runOp, runTxn, TreeReadBudget, type TxnOutcome } from "../apply/txn.ts";
 import { CommandRejected } from "../model/command-rejected.ts";

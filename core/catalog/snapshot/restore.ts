@@ -14,8 +14,9 @@
  * it would end the restore differently. So an unfinished restore is held in memory twice;
  * `restoreBytesMax` limits it, and there is only one at a time.
  */
-import { type Bytes, emptyBytes } from "../../types/bytes.ts";
-import { messageOf } from "../../types/errors.ts";
+
+import { messageOf } from "../../errors/errors.ts";
+import { type Bytes, emptyBytes } from "../../values/bytes.ts";
 import { restoreIdLengthMax } from "../model/commands.ts";
 import type { Tables } from "../tables/tables.ts";
 import { type DecodedSnapshot, type PendingRestoreChunkRow, SnapshotReader } from "./snapshot.ts";

@@ -13,11 +13,11 @@
  * the keys that a session has locked.
  */
 import { decodeZeroCopy, encode } from "../../codec/cbor.ts";
+import { AgentError } from "../../errors/errors.ts";
 import { historyPrefixesMax, versionsPerKeyMax } from "../../limits/work-limits.ts";
 import { hasOwnSlab } from "../../structures/packed-rows.ts";
-import { type Bytes, concat } from "../../types/bytes.ts";
-import { AgentError } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { type Bytes, concat } from "../../values/bytes.ts";
 import type { KvHistoryRule, RecordChange } from "../model/changes.ts";
 import { sessionCheckIds } from "../model/check-ids.ts";
 import type { JoinCodeRecord } from "../model/join-code-records.ts";

@@ -1,5 +1,5 @@
-import type { Bytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import type { Bytes } from "../../values/bytes.ts";
 import { encodeSnapshotFrame, frameBytesTarget, frameRowsMax, snapshotMagic, snapshotVersion } from "./snapshot.ts";
 
 /**

@@ -3,7 +3,7 @@
  * records its reverse here. The journal also holds back the topics that the command touched, so
  * that a refused command wakes nobody.
  */
-import { assert } from "../../types/errors.ts";
+import { assert } from "../../errors/errors.ts";
 import type { Topic } from "../model/queries.ts";
 
 /** A topic, or a function that touches many topics. */

@@ -8,8 +8,8 @@
  */
 import { WeightedIdQueue } from "../../structures/age-list.ts";
 import type { RowId } from "../../structures/packed-rows.ts";
-import { emptyBytes } from "../../types/bytes.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import { emptyBytes } from "../../values/bytes.ts";
 import type { KvHistoryRule, Retention } from "../model/changes.ts";
 import type { KvRecord, LeaderTime } from "../model/records.ts";
 import { RetainedKvVersions } from "./retained-keys.ts";

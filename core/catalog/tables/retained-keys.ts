@@ -3,7 +3,7 @@
  * because as objects they would live just long enough to make every garbage collection expensive.
  */
 import { hasOwnSlab, PackedRows, type RowId } from "../../structures/packed-rows.ts";
-import { emptyBytes } from "../../types/bytes.ts";
+import { emptyBytes } from "../../values/bytes.ts";
 import type { KvRecord } from "../model/records.ts";
 import { KvAuthorColumn, withAuthor } from "./authors.ts";
 

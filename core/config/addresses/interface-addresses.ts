@@ -7,7 +7,7 @@ import { compileRegex } from "../../go/regexp.ts";
 import { throwTemplateError } from "../../go/template.ts";
 import { goQuote } from "../../go/text.ts";
 import type { NetworkAddress } from "../../ports/host.ts";
-import { type Bytes, compareBytes } from "../../types/bytes.ts";
+import { type Bytes, compareBytes } from "../../values/bytes.ts";
 import { blocksByRfc, unforwardedBlocks } from "./address-blocks.ts";
 
 export interface InterfaceAddress extends Pick<NetworkAddress, "name" | "prefixLength" | "flags" | "hasDefaultRoute"> {

@@ -8,7 +8,7 @@ import { validateLocality, validateMetadata, validateRepeatedNames } from "../..
 import { validateConnectNative, validateProxy } from "../../connect/proxy-rules.ts";
 import { ipFamilyOf } from "../../go/ip.ts";
 import { formatMultiError } from "../../go/text.ts";
-import { isDeeperThan } from "../../types/json.ts";
+import { isDeeperThan } from "../../values/json.ts";
 import { reservedCheckTypes } from "./check-kind.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions.ts";
 import { sidecarOf } from "./sidecar.ts";

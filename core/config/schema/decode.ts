@@ -7,9 +7,9 @@
  * case, but a key in the exact spelling takes precedence.
  */
 
+import { messageOf } from "../../errors/errors.ts";
 import { setOwnProperty } from "../../go/text.ts";
 import { type HclObject, type HclValue, unwrapBlocks } from "../../hcl/hcl.ts";
-import { messageOf } from "../../types/errors.ts";
 import { nearestName, period, port, type Rule } from "../../values/rules.ts";
 import { checkKeys, type DefinitionKeyRow, type DefinitionKeyType, serviceKeys } from "./definition-keys.ts";
 import { configKeys, type KeyType } from "./keys.ts";

@@ -8,9 +8,9 @@
  * and the like ask for nothing.
  */
 
+import { AgentError } from "../../errors/errors.ts";
 import { parseDuration } from "../../go/duration.ts";
 import { formatMultiError, goQuote } from "../../go/text.ts";
-import { AgentError } from "../../types/errors.ts";
 import type { Setting, Settings } from "./decode.ts";
 import { configKeys, type KeyRow, renamedKeys } from "./keys.ts";
 

@@ -2,9 +2,10 @@
  * Reads single values out of merged settings, by their key. A missing value reads as empty, 0 or
  * false. A wrong value is added to `errors` and reads as if it was missing.
  */
+
+import { AgentError } from "../../errors/errors.ts";
 import { parseDuration } from "../../go/duration.ts";
 import { formatMultiError, goQuote } from "../../go/text.ts";
-import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import {

@@ -1,7 +1,8 @@
 /** The way to an agent's HTTP API. Paths are not yet escaped, and bodies are parsed JSON. */
+
+import { AgentError, rejected } from "../../errors/errors.ts";
 import { type Clock, pause } from "../../ports/clock.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError, rejected } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { JsonObject, StringMap } from "../../types/json.ts";
 

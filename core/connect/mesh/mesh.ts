@@ -11,10 +11,10 @@
  * - An error never allows.
  */
 
+import { AgentError } from "../../errors/errors.ts";
 import type { ByteStream, Clock, Random, Streams, Tls, TlsOptions } from "../../ports/mod.ts";
 import type { PeerCertificate } from "../../ports/streams.ts";
 import type { Cancel } from "../../types/cancel.ts";
-import { AgentError } from "../../types/errors.ts";
 import type { Millis } from "../../types/ids.ts";
 import { parseSpiffe, type ServiceId, serviceUri } from "../spiffe.ts";
 import { type AgentHttpTransport, watchLatest, withSingleFlight } from "./link.ts";

@@ -22,13 +22,13 @@ import {
   type Value,
 } from "../../codec/msgpack.ts";
 import { isPrimaryDatacenter } from "../../config/acl.ts";
+import { assert } from "../../errors/errors.ts";
 import type { Steps } from "../../limits/steps.ts";
 import type { Unpacker } from "../../rpc/packed.ts";
 import type { RpcCall, RpcHandler } from "../../rpc/server.ts";
 import { StreamedBody } from "../../rpc/streamed-body.ts";
-import type { Bytes } from "../../types/bytes.ts";
-import { assert } from "../../types/errors.ts";
 import type { LogIndex } from "../../types/ids.ts";
+import type { Bytes } from "../../values/bytes.ts";
 import { decodeQueryOptions, encodeQueryMeta, type QueryOptions, requestDatacenter } from "../wire/query-options.ts";
 import { requireNoPeer } from "../wire/records.ts";
 import { listOrNil, type Struct, structsField } from "../wire/values.ts";

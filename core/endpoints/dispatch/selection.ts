@@ -1,7 +1,7 @@
 /** The fields that select nodes, services and checks. */
 import type { FilterAndSortOptions, MergeDefaultsOption, ServiceSelection } from "../../catalog/model/queries.ts";
 import type { Fields } from "../../codec/fields.ts";
-import { rejected } from "../../types/errors.ts";
+import { rejected } from "../../errors/errors.ts";
 import { encodeMap, listOrNil, type Struct, stringMapField } from "../wire/values.ts";
 
 /** Encodes the metadata that nodes must have, and the node from which distance is measured. */

@@ -11,8 +11,8 @@ import {
 import type { AclRecordByTable, AclTable } from "../../catalog/model/acl-records.ts";
 import { Fields } from "../../codec/fields.ts";
 import type { Encodable } from "../../codec/msgpack.ts";
-import { emptyBytes, fromBase64, toBase64 } from "../../types/bytes.ts";
 import type { JsonObject } from "../../types/json.ts";
+import { emptyBytes, fromBase64, toBase64 } from "../../values/bytes.ts";
 import { decodeRaftIndex } from "./records.ts";
 import {
   durationFieldAsMillis,

@@ -10,9 +10,9 @@ import { hashOf } from "../../connect/config-entries.ts";
 import { decodeEntry, decodeStruct } from "../../connect/entry-decode.ts";
 import { millisOf } from "../../connect/entry-json.ts";
 import { entryShapes } from "../../connect/entry-schema.ts";
+import { AgentError } from "../../errors/errors.ts";
 import { packValues, Unpacker } from "../../rpc/packed.ts";
 import { type Shape, type StructShape, zeroOf } from "../../schema/schema.ts";
-import { AgentError } from "../../types/errors.ts";
 import type { Json, JsonObject } from "../../types/json.ts";
 import { findNonDefaultTenancyField } from "./records.ts";
 import {

@@ -15,7 +15,7 @@ import {
   type IntentionEnds,
   precedenceOf,
 } from "../../connect/intentions.ts";
-import { emptyBytes, fromBase64, toBase64 } from "../../types/bytes.ts";
+import { emptyBytes, fromBase64, toBase64 } from "../../values/bytes.ts";
 import { decodeWithShape, encodeWithShape } from "./config-entry.ts";
 import { encodeMap, encodeTime, type Struct, timeField } from "./values.ts";
 

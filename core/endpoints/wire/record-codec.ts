@@ -1,12 +1,13 @@
 /** Converts records to msgpack and back, by their tables. Build each function once, and keep it. */
 import type { Fields } from "../../codec/fields.ts";
 import type { Encodable } from "../../codec/msgpack.ts";
+import { assert } from "../../errors/errors.ts";
 import { formatDuration, parseDuration } from "../../go/duration.ts";
 import { recordReader } from "../../schema/read.ts";
 import type { Shape } from "../../schema/schema.ts";
 import { type AnyRecord, fieldGetter, type RecordShape } from "../../schema/table.ts";
-import { assert } from "../../types/errors.ts";
-import { isObject, isZeroValue, type Json } from "../../types/json.ts";
+import type { Json } from "../../types/json.ts";
+import { isObject, isZeroValue } from "../../values/json.ts";
 import {
   durationFieldAsMillis,
   jsonToMsgpackValue,

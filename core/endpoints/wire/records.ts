@@ -27,11 +27,11 @@ import type {
 } from "../../catalog/model/records.ts";
 import type { Fields } from "../../codec/fields.ts";
 import { Float } from "../../codec/msgpack.ts";
+import { rejected } from "../../errors/errors.ts";
 import { flag } from "../../schema/schema.ts";
 import { shapeVariant } from "../../schema/table.ts";
-import { emptyBytes } from "../../types/bytes.ts";
 import type { Coordinate } from "../../types/coordinate.ts";
-import { rejected } from "../../types/errors.ts";
+import { emptyBytes } from "../../values/bytes.ts";
 import { wireReader, wireWriter } from "./record-codec.ts";
 import { bytesOrNil, listOrNil, optionalStructField, type Struct, strictUtf8Field, structsField } from "./values.ts";
 

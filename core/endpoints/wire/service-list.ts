@@ -9,7 +9,7 @@ import type { ResultItemOf } from "../../catalog/model/queries.ts";
 import { Fields, textsOf } from "../../codec/fields.ts";
 import { decode, type Encodable, Encoded, encode, encodeAll, LazyDecodedMap, type Value } from "../../codec/msgpack.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
-import { type Bytes, compareAsUtf8, equalBytes } from "../../types/bytes.ts";
+import { type Bytes, compareAsUtf8, equalBytes } from "../../values/bytes.ts";
 
 type Entry = ResultItemOf<"services">;
 

@@ -2,9 +2,9 @@
 import { Fields, textMapOf } from "../../codec/fields.ts";
 import { clampToInt64, type Encodable, Float, isMap, Malformed, type Value } from "../../codec/msgpack.ts";
 import { millisOfNanoseconds } from "../../go/duration.ts";
-import { type Bytes, strictText } from "../../types/bytes.ts";
 import type { EpochMillis, Millis } from "../../types/ids.ts";
 import type { Json, JsonObject, StringMap } from "../../types/json.ts";
+import { type Bytes, strictText } from "../../values/bytes.ts";
 
 /** A struct of Consul's, ready to be encoded. The keys are the names of its fields. */
 export type Struct = { readonly [field: string]: Encodable };

@@ -1,8 +1,8 @@
 /** Records on disk. Each is a file that holds a checksum, a space and the value. */
 import { crc32 } from "../../../core/codec/checksums.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { FileStore } from "../../../core/ports/storage.ts";
-import { emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { emptyBytes, text, utf8 } from "../../../core/values/bytes.ts";
 import type { RendezvousStorage } from "./storage.ts";
 
 /**

@@ -16,7 +16,7 @@
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
 import { HTTPException } from "hono/http-exception";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import { joinCodeRoutes } from "./join-codes.ts";
 import { Leases, leaseRoutes } from "./leases.ts";
 import { defaultLimits, type Limits, rateLimiter, writeQueue } from "./limits.ts";

@@ -1,7 +1,7 @@
 /** Prints ACL records in Consul's layouts, because scripts cut them apart with grep and awk. */
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
-import { fromBase64, toHex } from "../../../core/types/bytes.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
+import { fromBase64, toHex } from "../../../core/values/bytes.ts";
 import { type Fields, fieldsOf, recordListOf, textOf } from "../api/fields.ts";
 import { type Call, CommandError, printLine } from "../command.ts";
 import { switchFlag } from "../flags.ts";

@@ -2,7 +2,7 @@
 import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { type Api, parseJsonBody } from "../api/api.ts";
 import { type Fields, fieldsOf, recordListOf, textOf } from "../api/fields.ts";
 import { CommandError, orFail } from "../command.ts";

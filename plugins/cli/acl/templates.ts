@@ -1,6 +1,7 @@
 /** Reads templated policies from flags, or from a file. */
-import { fileText } from "../../../core/types/bytes.ts";
+
 import type { ExactJson } from "../../../core/types/json.ts";
+import { fileText } from "../../../core/values/bytes.ts";
 import { type Fields, fieldsOf, recordListOf } from "../api/fields.ts";
 import { CommandError, orFail } from "../command.ts";
 import type { CliContext } from "../context.ts";

@@ -4,6 +4,7 @@
  * texts and scripts match them.
  */
 
+import { messageOf } from "../../../core/errors/errors.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
 import {
   encodeQuery,
@@ -14,10 +15,9 @@ import {
   type QueryParameters,
 } from "../../../core/go/url.ts";
 import type { HttpClientRequest, HttpClientResponse } from "../../../core/ports/http.ts";
-import { type Bytes, strictText, text, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
+import { type Bytes, strictText, text, utf8 } from "../../../core/values/bytes.ts";
 import { proconsulVersion } from "../../../core/version.ts";
 import type { WatchResponse } from "../../watches/extension.ts";
 import { type ClientSettings, clientSettings, type SharedFlagValues } from "../client-settings.ts";

@@ -2,10 +2,11 @@
  * Reads what agents write into the KV store while they run a job: acknowledgements, output,
  * heartbeats and exit codes.
  */
-import { type Bytes, text } from "../../../core/types/bytes.ts";
+
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
+import { type Bytes, text } from "../../../core/values/bytes.ts";
 import { type Api, parseJsonBody, unexpectedResponseError } from "./api.ts";
 import { readPairs } from "./kv.ts";
 

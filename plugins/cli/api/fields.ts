@@ -1,5 +1,6 @@
 /** Reads the JSON of answers. A missing value, or one of another type, counts as empty. */
-import { type ExactJson, isObject } from "../../../core/types/json.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import { isObject } from "../../../core/values/json.ts";
 
 /** A record as the HTTP API shows it. */
 export type Fields = { readonly [name: string]: ExactJson };

@@ -9,8 +9,8 @@ import {
 } from "../../../core/connect/intentions.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { CommandError, orFail } from "../command.ts";
 import type { Api } from "./api.ts";
 import { fieldsOf } from "./fields.ts";

@@ -1,8 +1,8 @@
 /** `consul acl auth-method`: systems whose credentials can be exchanged for a token. */
 import { formatDuration } from "../../../core/go/duration.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
-import { fileText } from "../../../core/types/bytes.ts";
-import { isObject, withoutEmpty } from "../../../core/types/json.ts";
+import { fileText } from "../../../core/values/bytes.ts";
+import { isObject, withoutEmpty } from "../../../core/values/json.ts";
 import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
 import { authMethodDescriptor } from "../acl/kinds.ts";
 import {

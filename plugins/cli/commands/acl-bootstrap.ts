@@ -1,5 +1,5 @@
 /** `consul acl bootstrap`: makes the first management token. */
-import { fileText } from "../../../core/types/bytes.ts";
+import { fileText } from "../../../core/values/bytes.ts";
 import { tokenDescriptor } from "../acl/kinds.ts";
 import { createPrinter, printFlags } from "../acl/print.ts";
 import { sendAclRequest } from "../acl/records.ts";

@@ -1,5 +1,5 @@
 /** `consul acl policy`: named sets of rules. */
-import { fileText } from "../../../core/types/bytes.ts";
+import { fileText } from "../../../core/values/bytes.ts";
 import { descriptionFlag, noMergeFlag } from "../acl/acl.ts";
 import { policyDescriptor } from "../acl/kinds.ts";
 import { legacyRulesOf, translateLegacyRules } from "../acl/legacy.ts";

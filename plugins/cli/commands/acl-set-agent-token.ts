@@ -1,6 +1,6 @@
 /** `consul acl set-agent-token`: gives the agent a token for its own work. */
 import { goQuote } from "../../../core/go/text.ts";
-import { fileText, utf8 } from "../../../core/types/bytes.ts";
+import { fileText, utf8 } from "../../../core/values/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";

@@ -1,5 +1,5 @@
 /** `consul acl translate-rules`: rules from before Consul 1.4 in today's syntax. */
-import { fileText } from "../../../core/types/bytes.ts";
+import { fileText } from "../../../core/values/bytes.ts";
 import { legacyRulesOf, translateLegacyRules } from "../acl/legacy.ts";
 import { openApi } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";

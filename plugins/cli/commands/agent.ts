@@ -2,7 +2,7 @@
  * `consul agent`: parses the flags and starts an agent with the function that the runtime provides.
  */
 import { AGENT_FLAGS, type AgentFlag } from "../../../core/config/flags.ts";
-import { AgentError, unreachable } from "../../../core/types/errors.ts";
+import { AgentError, unreachable } from "../../../core/errors/errors.ts";
 import { type Call, CommandError, defineCommand } from "../command.ts";
 import type { Flag, Flags } from "../flags.ts";
 

@@ -2,8 +2,8 @@
 
 import { parseExactJson } from "../../../core/go/json.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
-import { type Bytes, fileText, utf8 } from "../../../core/types/bytes.ts";
-import { isObject } from "../../../core/types/json.ts";
+import { type Bytes, fileText, utf8 } from "../../../core/values/bytes.ts";
+import { isObject } from "../../../core/values/json.ts";
 import { openOperatorApi } from "../api/api.ts";
 import { fieldsOf } from "../api/fields.ts";
 import { clientAndServerFlags } from "../client-flags.ts";

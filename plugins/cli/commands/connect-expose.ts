@@ -3,7 +3,7 @@ import type { ConfigEntry, IngressListener } from "../../../core/connect/config-
 import { endsToWireFields, type IntentionEnd, type IntentionEnds, parseEnd } from "../../../core/connect/intentions.ts";
 import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 import { type Api, ApiError, openOperatorApi, parseJsonBody } from "../api/api.ts";
 import { createIntention, findIntention, intentionEndpoint } from "../api/intentions.ts";
 import { clientAndServerFlags } from "../client-flags.ts";

@@ -1,10 +1,10 @@
 /** `consul connect proxy`: flags, banner and signals around proxy/proxy.ts. */
 import { invalidLogLevelMessage, parseLogLevel } from "../../../core/config/log-level.ts";
 import type { AgentHttpTransport } from "../../../core/connect/mesh/link.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { formatAddress } from "../../../core/ports/net.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import { sameName } from "../../../core/values/names.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";

@@ -1,9 +1,9 @@
 /** `consul debug`: records the state, log, metrics and profiles of an agent into an archive. */
 import { formatDuration } from "../../../core/go/duration.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { isObject } from "../../../core/types/json.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
+import { isObject } from "../../../core/values/json.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, printError, printLine } from "../command.ts";

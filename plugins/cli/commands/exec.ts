@@ -1,13 +1,15 @@
 /**
  * `consul exec`: runs a command on many nodes at the same time, and shows what each of them prints.
  */
+
+import { messageOf, unreachable } from "../../../core/errors/errors.ts";
 import { isUncleanPath } from "../../../core/go/url.ts";
 import { pause } from "../../../core/ports/clock.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { text, toBase64, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { messageOf, unreachable } from "../../../core/types/errors.ts";
-import { type ExactJson, isObject } from "../../../core/types/json.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import { text, toBase64, utf8 } from "../../../core/values/bytes.ts";
+import { isObject } from "../../../core/values/json.ts";
 import { joinKeyPath } from "../../../core/values/key-path.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { type ExecResult, execResults } from "../api/exec-results.ts";

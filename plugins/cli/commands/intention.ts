@@ -1,13 +1,13 @@
 /** `consul intention`: which services may connect to which. */
 
 import { endsToWireFields, parseEnd, precedenceOf, type Side } from "../../../core/connect/intentions.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { parseJson } from "../../../core/go/json.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import { fileText, utf8 } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
-import { isObject } from "../../../core/types/json.ts";
+import { fileText, utf8 } from "../../../core/values/bytes.ts";
+import { isObject } from "../../../core/values/json.ts";
 import { type TimeZone, utc } from "../../../core/values/time-zone.ts";
 import { openApi } from "../api/api.ts";
 import { fieldsOf } from "../api/fields.ts";

@@ -2,7 +2,7 @@
 
 import { rejectJoinCodeAsAddress } from "../../../core/acl/join-code.ts";
 import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { openApi } from "../api/api.ts";
 import { clientFlags, partitionFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, printError, printLine } from "../command.ts";

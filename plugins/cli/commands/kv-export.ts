@@ -1,7 +1,7 @@
 /** `consul kv export`: prints all pairs with a prefix as JSON that `kv import` can read. */
 
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
-import { toBase64 } from "../../../core/types/bytes.ts";
+import { toBase64 } from "../../../core/values/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { type KvPair, receivePairs } from "../api/kv.ts";
 import { allSharedFlags } from "../client-flags.ts";

@@ -2,8 +2,9 @@
 
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from "diff";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
-import { concat, equalBytes, strictText, utf8 } from "../../../core/types/bytes.ts";
-import { type ExactJson, isObject } from "../../../core/types/json.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import { concat, equalBytes, strictText, utf8 } from "../../../core/values/bytes.ts";
+import { isObject } from "../../../core/values/json.ts";
 import { type Api, ApiError, openApi } from "../api/api.ts";
 import { type KvPair, pairOf, readPairs, writePair } from "../api/kv.ts";
 import { allSharedFlags } from "../client-flags.ts";

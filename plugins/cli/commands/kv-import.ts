@@ -1,9 +1,9 @@
 /** `consul kv import`: writes the pairs that `kv export` has printed into the store. */
 
+import { messageOf } from "../../../core/errors/errors.ts";
 import { JsonError, parseLiteralJson } from "../../../core/go/json.ts";
 import { type DecodedFields, decodeAs, pointer, slice, string, struct, uint64 } from "../../../core/go/json-decode.ts";
-import { type Bytes, fileText, fromBase64 } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { type Bytes, fileText, fromBase64 } from "../../../core/values/bytes.ts";
 import { openApi } from "../api/api.ts";
 import { writePair } from "../api/kv.ts";
 import { allSharedFlags } from "../client-flags.ts";

@@ -3,12 +3,13 @@
  * program if it loses the lock.
  */
 
+import { unlessCancelled } from "../../../core/errors/cancellation.ts";
 import { isUncleanPath } from "../../../core/go/url.ts";
 import type { ProcessRunner } from "../../../core/ports/process-runner.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { sessionTtlDefault } from "../../../core/time/lease.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
-import { type Cancel, unlessCancelled } from "../../../core/types/cancel.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { joinKeyPath } from "../../../core/values/key-path.ts";
 import { openApi } from "../api/api.ts";

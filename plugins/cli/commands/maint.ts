@@ -3,7 +3,8 @@
  * discovery, or ends that mode.
  */
 import { goQuote } from "../../../core/go/text.ts";
-import { type ExactJson, isObject } from "../../../core/types/json.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import { isObject } from "../../../core/values/json.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { fieldsOf, fieldText } from "../api/fields.ts";
 import { agentPath, nodeFlag, orFailWithNotFoundHint } from "../api/repair.ts";

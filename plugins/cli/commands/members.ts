@@ -3,7 +3,8 @@
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { compileRegex } from "../../../core/go/regexp.ts";
 import { formatAddress } from "../../../core/ports/net.ts";
-import { type ExactJson, isObject } from "../../../core/types/json.ts";
+import type { ExactJson } from "../../../core/types/json.ts";
+import { isObject } from "../../../core/values/json.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { fieldsOf } from "../api/fields.ts";
 import { clientFlags, partitionFlags } from "../client-flags.ts";

@@ -20,8 +20,8 @@ import {
   migrationSnapshotPath,
   termAfterMove,
 } from "../../../core/config/migration.ts";
-import { type Bytes, emptyBytes, toBase64, utf8 } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
+import { type Bytes, emptyBytes, toBase64, utf8 } from "../../../core/values/bytes.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, printError, printLine, refuseArguments } from "../command.ts";

@@ -1,7 +1,8 @@
 /** `consul monitor`: prints the agent's log as it is written, until it is interrupted. */
+
+import { messageOf } from "../../../core/errors/errors.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { type Bytes, concat, emptyBytes } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { type Bytes, concat, emptyBytes } from "../../../core/values/bytes.ts";
 import { ApiError, openApi } from "../api/api.ts";
 import { clientFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, printLine } from "../command.ts";

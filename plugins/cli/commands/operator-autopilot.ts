@@ -3,8 +3,8 @@
 import { formatDuration } from "../../../core/go/duration.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 import { type Api, openOperatorApi } from "../api/api.ts";
 import { type Fields, fieldsOf, fieldText } from "../api/fields.ts";
 import { clientAndServerFlags } from "../client-flags.ts";

@@ -5,7 +5,7 @@ import { createCode, sealGrantForRendezvous } from "../../../core/acl/join-code-
 import type { JoinCodeLimits, ListedJoinCode } from "../../../core/catalog/model/join-code-records.ts";
 import { detectAdvertiseAddress } from "../../../core/config/addresses/addresses.ts";
 import { parseRendezvousUrl } from "../../../core/config/atlas-names.ts";
-import { fromBase64, text } from "../../../core/types/bytes.ts";
+import { fromBase64, text } from "../../../core/values/bytes.ts";
 import { type Call, CommandError, defineCommand, refuseArguments } from "../command.ts";
 import { textFlag } from "../flags.ts";
 import { inviteFlags, type JoinCodeIssuer, runInvite } from "../join-codes.ts";

@@ -3,9 +3,9 @@ import { expandIp } from "../../../core/config/addresses/addresses.ts";
 import { inNetworks, parseNetwork, parseUnmappedIp } from "../../../core/go/ip.ts";
 import { type Address, formatAddress, type HttpListener, type HttpServeOptions } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { StringMap } from "../../../core/types/json.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { listFlag, textFlag } from "../flags.ts";
 import {

@@ -2,12 +2,12 @@
 
 import type { ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
 import { configFilesAt, loadServicesFromFile } from "../../../core/config/load.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { parseIp, splitHostPort } from "../../../core/go/ip.ts";
 import { atoi } from "../../../core/go/numbers.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { openApi, parseJsonBody } from "../api/api.ts";
 import { fieldsOf, fieldText } from "../api/fields.ts";
 import { agentPath, nodeFlag, orFailWithNotFoundHint } from "../api/repair.ts";

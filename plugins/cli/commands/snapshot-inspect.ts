@@ -2,8 +2,8 @@
 import { type ArchiveMeta, raftMeta, readArchive } from "../../../core/archive/format.ts";
 import { type ArchiveFile, openArchive, visitArchiveRecords } from "../../../core/archive/verify.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
-import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
+import { compareAsUtf8 } from "../../../core/values/bytes.ts";
 import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { switchFlag, textFlag } from "../flags.ts";

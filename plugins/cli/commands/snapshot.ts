@@ -2,7 +2,7 @@
 import { type ArchiveMeta, archiveBytesMax } from "../../../core/archive/format.ts";
 import { type ArchiveFile, dryRunRestore, openArchive, verifyArchive } from "../../../core/archive/verify.ts";
 import { passVerified, piecesWrittenBy } from "../../../core/codec/pipe.ts";
-import { type ByteContent, type Bytes, toHex } from "../../../core/types/bytes.ts";
+import { type ByteContent, type Bytes, toHex } from "../../../core/values/bytes.ts";
 import { type Api, type ApiRequest, openApi } from "../api/api.ts";
 import { fieldsOf, fieldText } from "../api/fields.ts";
 import { clientAndServerFlags } from "../client-flags.ts";

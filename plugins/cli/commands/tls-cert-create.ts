@@ -1,6 +1,6 @@
 /** `consul tls cert create`: makes a certificate for a server, a client or the command line. */
 import { parseIp } from "../../../core/go/ip.ts";
-import { text } from "../../../core/types/bytes.ts";
+import { text } from "../../../core/values/bytes.ts";
 import {
   certificateFlags,
   findExistingFile,

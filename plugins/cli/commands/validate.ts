@@ -1,8 +1,8 @@
 /** `consul validate`: checks configuration files as an agent would, without starting one. */
 import { checkBootstrapEntries } from "../../../core/config/bootstrap-entries.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { pluginConfigKeys } from "../../../core/plugin/host.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import { CommandError, defineCommand, orFail, printError, printLine } from "../command.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 import { checkInputFiles, missingDirectoryWarnings } from "../validate-files.ts";

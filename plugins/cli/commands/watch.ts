@@ -3,15 +3,16 @@
  * changes.
  */
 
+import { unlessCancelled } from "../../../core/errors/cancellation.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { formatDuration } from "../../../core/go/duration.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
 import type { CommandLine, RunningCommand } from "../../../core/ports/process-runner.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
-import { type Cancel, unlessCancelled } from "../../../core/types/cancel.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import type { Cancel } from "../../../core/types/cancel.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { formatLocalTimestamp, utc } from "../../../core/values/time-zone.ts";
 import { WatchParameters, type WatchQuery, type WatchUpdate, watchQuery, watchUpdates } from "../../watches/extension.ts";
 import { type Api, noAgentAdvice, openApi } from "../api/api.ts";

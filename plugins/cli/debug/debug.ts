@@ -7,12 +7,13 @@
  * An agent in trouble answers some requests and not others. So a failed request costs only its own
  * file, and no request waits without end. The memory holds one interval.
  */
+
+import { messageOf } from "../../../core/errors/errors.ts";
 import { pause } from "../../../core/ports/clock.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
-import { type Bytes, concat } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { type Bytes, concat } from "../../../core/values/bytes.ts";
 import { type Api, ApiError, type ApiRequest } from "../api/api.ts";
 import { printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";

@@ -1,7 +1,7 @@
 /** Writes the files of `consul debug` as they arrive. */
 import { tarEnd, tarHeader, tarPadding } from "../../../core/archive/tar.ts";
 import { splitIntoChunks } from "../../../core/codec/byte-transform.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import type { CliContext } from "../context.ts";
 
 export interface DebugFile {

@@ -2,11 +2,11 @@
 import { exchangeOverTcp } from "../../../core/dns/exchange.ts";
 import { dnsRecordTypes, encodeDnsQuery, headerBytes, readUint16 } from "../../../core/dns/packets.ts";
 import { decodeDnsMessage } from "../../../core/dns/read-message.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { formatIp, isLoopback, parseUnmappedIp, splitHostPort } from "../../../core/go/ip.ts";
 import { type Address, parseAddress } from "../../../core/ports/net.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import type { AgentReader } from "./reader.ts";
 
 export interface DnsAnswer {

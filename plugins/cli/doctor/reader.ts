@@ -3,13 +3,13 @@
  * check that could not be made never counts as passed.
  */
 import { isUnknownTokenError, uncheckedTokenPrefix } from "../../../core/acl/denial.ts";
+import { dialPrefix, messageOf, noKnownServersMessage, noLeader } from "../../../core/errors/errors.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
 import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
-import { text } from "../../../core/types/bytes.ts";
-import { dialPrefix, messageOf, noKnownServersMessage, noLeader } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { text } from "../../../core/values/bytes.ts";
 import type { AgentWarning } from "../../ui/extension.ts";
 import { type Api, unexpectedResponseError } from "../api/api.ts";
 import type { ClientSettings } from "../client-settings.ts";

@@ -1,5 +1,5 @@
 /** The result of `consul doctor`, for people and as JSON. */
-import { messageOf } from "../../../core/types/errors.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { oneLine } from "../../../core/values/one-line.ts";
 
 interface Finding {

@@ -1,9 +1,9 @@
 /** Says for each instance of a service why DNS and health queries do or do not return it. */
 
 import { type CheckStatus, checkState, instanceState, serviceState } from "../../../core/catalog/health/health.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
-import { text } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { text } from "../../../core/values/bytes.ts";
 import { NameMap, sameName } from "../../../core/values/names.ts";
 import { registrationDenied } from "../../../core/warnings/network.ts";
 import type { MemberWarnings } from "../../ui/extension.ts";

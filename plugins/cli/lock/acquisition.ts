@@ -2,15 +2,16 @@
  * The common part of what `consul lock` can compete for: a lock (lock.ts), or one slot of a
  * semaphore (semaphore.ts).
  */
+
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
 import { type Clock, pause } from "../../../core/ports/clock.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { fencingTokenOf, lockRetryInterval, sessionTtlDefault } from "../../../core/time/lease.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import type { Api } from "../api/api.ts";
 import { type KvPair, readPairs, type WatchPairsResult, writePair } from "../api/kv.ts";
 import type { PreviousHolders } from "./predecessors.ts";

@@ -4,8 +4,8 @@
  */
 import type { QueryParameters } from "../../../core/go/url.ts";
 import { lockFlagValue } from "../../../core/time/lease.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { deletePairs, type KvPair, readPairs, type WatchPairsResult, watchPairs, writePair } from "../api/kv.ts";
 import {
   type AcquireResult,

@@ -8,12 +8,12 @@
  * that holder's own key, on which its lease relies.
  */
 
+import { messageOf } from "../../../core/errors/errors.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
 import type { QueryParameters } from "../../../core/go/url.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { messageOf } from "../../../core/types/errors.ts";
-import { isObject } from "../../../core/types/json.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
+import { isObject } from "../../../core/values/json.ts";
 import { joinKeyPath } from "../../../core/values/key-path.ts";
 import { fieldsOf } from "../api/fields.ts";
 import { deletePairs, type KvPair, readPairs, type WatchPairsResult, watchPairs, writePair } from "../api/kv.ts";

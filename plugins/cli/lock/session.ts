@@ -1,12 +1,13 @@
 /** A session that exists as long as this process: the lease of core/time/lease.ts, over `Api`. */
+
+import { messageOf } from "../../../core/errors/errors.ts";
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { sessionTtlDefault, startLease } from "../../../core/time/lease.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { type Api, ApiError, parseJsonBody } from "../api/api.ts";
 import { fieldsOf } from "../api/fields.ts";
 

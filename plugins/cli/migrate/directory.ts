@@ -8,7 +8,7 @@
  *   raft.unused                   any other directory, with a number if the name is taken
  */
 import { parseAddress } from "../../../core/ports/net.ts";
-import { type Bytes, text } from "../../../core/types/bytes.ts";
+import { type Bytes, text } from "../../../core/values/bytes.ts";
 import { CommandError, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { probePort } from "../port-probe.ts";

@@ -8,7 +8,7 @@ import { networkSegmentMetaKey, type ServiceFields } from "../../../core/catalog
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode, Malformed } from "../../../core/codec/msgpack.ts";
 import type { Crypto } from "../../../core/ports/mod.ts";
-import { type Bytes, text } from "../../../core/types/bytes.ts";
+import { type Bytes, text } from "../../../core/values/bytes.ts";
 
 export type Effect =
   | { readonly kind: "configuration"; readonly servers: ArchiveMeta["servers"] }

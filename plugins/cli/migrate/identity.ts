@@ -1,6 +1,6 @@
 /** Checks that a snapshot, a server's log and its configuration belong to one cluster. */
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
-import { text } from "../../../core/types/bytes.ts";
+import { text } from "../../../core/values/bytes.ts";
 import { printError } from "../command.ts";
 import type { DataDirectory } from "./directory.ts";
 import type { LogIdentity } from "./logs.ts";

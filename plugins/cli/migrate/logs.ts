@@ -2,8 +2,8 @@
 import { type ArchiveMeta, parseMeta } from "../../../core/archive/format.ts";
 import { Fields } from "../../../core/codec/fields.ts";
 import { decode } from "../../../core/codec/msgpack.ts";
-import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
 import type { LogIndex, Term } from "../../../core/types/ids.ts";
+import { type Bytes, emptyBytes } from "../../../core/values/bytes.ts";
 import type { CliContext, DataDirectoryAccess } from "../context.ts";
 import { dataViewOf, readBucket } from "./bolt.ts";
 import { consulEffect, type Effect, proconsulEffect } from "./effects.ts";

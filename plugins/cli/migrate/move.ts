@@ -11,8 +11,8 @@
  */
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { termAfterMove } from "../../../core/config/migration.ts";
-import { type Bytes, toHex, utf8 } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
+import { type Bytes, toHex, utf8 } from "../../../core/values/bytes.ts";
 import { orFail, printError, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import {

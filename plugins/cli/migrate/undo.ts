@@ -14,7 +14,7 @@
 
 import type { ArchiveMeta } from "../../../core/archive/format.ts";
 import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { CommandError, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { requireAcceptedSettings } from "./configuration.ts";

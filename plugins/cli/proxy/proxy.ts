@@ -11,10 +11,10 @@
  * - A new plan keeps the connections of each listener whose address stays.
  */
 import { ConnectService } from "../../../core/connect/mesh/mesh.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { formatAddress, type StreamListener, type Timer } from "../../../core/ports/mod.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { listenerLogName, type ProxyListener, type ProxyPlan } from "./plan.ts";
 import { type ProxyOptions, relay } from "./relay.ts";

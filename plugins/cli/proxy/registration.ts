@@ -1,8 +1,9 @@
 /** `-register`: the proxy is in the catalog for as long as it runs, under Consul's names. */
+
+import { messageOf } from "../../../core/errors/errors.ts";
 import { pause } from "../../../core/ports/clock.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
 import type { ProxyOptions } from "./relay.ts";

@@ -1,9 +1,9 @@
 /** One connection through the proxy, from its acceptance to its end. */
 import type { ConnectService, ConnectServiceOptions } from "../../../core/connect/mesh/mesh.ts";
+import { closedLocallyError, messageOf } from "../../../core/errors/errors.ts";
 import { type ByteStream, formatAddress, type Logger } from "../../../core/ports/mod.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { closedLocallyError, messageOf } from "../../../core/types/errors.ts";
 import type { ProxyListener } from "./plan.ts";
 
 export interface ProxyOptions extends ConnectServiceOptions {

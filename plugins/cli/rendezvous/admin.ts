@@ -6,14 +6,14 @@
  *   a host has the directory ──► that host, as its admin.json says
  */
 import { parseRendezvousUrl } from "../../../core/config/atlas-names.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { pause } from "../../../core/ports/clock.ts";
 import type { HttpClient } from "../../../core/ports/http.ts";
 import { directoryInUseCause } from "../../../core/ports/storage.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { text } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { JsonObject, StringMap } from "../../../core/types/json.ts";
+import { text } from "../../../core/values/bytes.ts";
 import { callRendezvous, type Rendezvous, type RendezvousCall } from "../../auto-join/rendezvous/extension.ts";
 import { CommandError } from "../command.ts";
 import type { CliContext } from "../context.ts";

@@ -7,10 +7,10 @@ import {
   readCheckDefinition,
   readServiceDefinition,
 } from "../../../core/config/definitions/tables.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { parseDuration } from "../../../core/go/duration.ts";
 import { JsonError, type LiteralJson } from "../../../core/go/json.ts";
 import { type Decoded, type DecodedFields, decodeAs, type GoType } from "../../../core/go/json-decode.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { checkDefinitionType, serviceDefinitionType } from "./go-structs.ts";
 

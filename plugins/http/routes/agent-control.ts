@@ -3,11 +3,11 @@
 import type { AgentTokenKind } from "../../../core/config/acl.ts";
 import { effectiveNodeMeta } from "../../../core/config/config.ts";
 import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { string, struct } from "../../../core/go/json-decode.ts";
 import { jsonArray, jsonMap, jsonString, jsonStringMap, jsonWithSortedKeys } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { aclFilteredHeaders, agentRead, agentWrite, callerOf } from "../access.ts";
 import { asString, readBody } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";

@@ -8,7 +8,7 @@ import { permissionForLocalService } from "../../../core/api/local-access.ts";
 import { apiHealthCheckShape } from "../../../core/catalog/model/record-variants.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { jsonWriter } from "../../../core/schema/write-json.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { sameName } from "../../../core/values/names.ts";
 import { callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";

@@ -1,7 +1,7 @@
 /** /v1/agent/monitor: streams the agent's log. */
 import { parseLogLevel } from "../../../core/config/log-level.ts";
 import type { LogLevel } from "../../../core/ports/telemetry.ts";
-import { emptyBytes, utf8 } from "../../../core/types/bytes.ts";
+import { emptyBytes, utf8 } from "../../../core/values/bytes.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest } from "../extension.ts";
 import { parseQueryString } from "../query-string.ts";

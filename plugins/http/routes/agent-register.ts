@@ -15,10 +15,10 @@ import type { CheckDefinition, ServiceDefinition } from "../../../core/config/de
 import { sidecarOf } from "../../../core/config/definitions/sidecar.ts";
 import { tenancyFields } from "../../../core/config/definitions/unsupported-fields.ts";
 import { validateCheckDefinition, validateServiceDefinition } from "../../../core/config/definitions/validate.ts";
+import { rejected } from "../../../core/errors/errors.ts";
 import { type LiteralJson, parseLiteralJsonBody } from "../../../core/go/json.ts";
 import { string, struct } from "../../../core/go/json-decode.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import { rejected } from "../../../core/types/errors.ts";
 import { callerOf } from "../access.ts";
 import { asString, decodeOrBadRequest, jsonBodyBytesMax, readBody } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";

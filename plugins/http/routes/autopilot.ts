@@ -18,9 +18,9 @@ import {
 } from "../../../core/go/json-decode.ts";
 import { jsonArray, jsonString, jsonStringMap, jsonStrings } from "../../../core/go/json-write.ts";
 import { parseUint64, strconvFailure } from "../../../core/go/numbers.ts";
-import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { StringMap } from "../../../core/types/json.ts";
+import { compareAsUtf8 } from "../../../core/values/bytes.ts";
 import { asString, asStruct, jsonBodyBytesMax } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";

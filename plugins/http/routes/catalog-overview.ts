@@ -2,7 +2,7 @@
 import type { NodeInfo } from "../../../core/catalog/model/records.ts";
 import { type JsonTextParts, jsonInInsertionOrder, jsonListFieldParts } from "../../../core/go/json-write.ts";
 import { rowsBetweenPauses, type Steps, sortInSteps } from "../../../core/limits/steps.ts";
-import { compareAsUtf8 } from "../../../core/types/bytes.ts";
+import { compareAsUtf8 } from "../../../core/values/bytes.ts";
 import { foldCase, listedSpelling } from "../../../core/values/names.ts";
 
 type Tally = { Name: string } & Record<"Total" | "Passing" | "Warning" | "Critical", number>;

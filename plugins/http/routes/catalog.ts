@@ -9,11 +9,11 @@ import { catalogCheckType } from "../../../core/config/definitions/check-kind.ts
 import { stringifyByShape } from "../../../core/connect/entry-json.ts";
 import { gatewayServiceShape } from "../../../core/connect/gateways.ts";
 import { validateConnectNative } from "../../../core/connect/proxy-rules.ts";
+import { rejected } from "../../../core/errors/errors.ts";
 import type { DecodedFields } from "../../../core/go/json-decode.ts";
 import { type JsonTextParts, jsonArray, jsonString, jsonStrings } from "../../../core/go/json-write.ts";
 import { formatMultiError } from "../../../core/go/text.ts";
-import { compareAsUtf8 } from "../../../core/types/bytes.ts";
-import { rejected } from "../../../core/types/errors.ts";
+import { compareAsUtf8 } from "../../../core/values/bytes.ts";
 import {
   asBoolean,
   asString,

@@ -13,15 +13,15 @@ import {
 } from "../../../core/catalog/model/changes.ts";
 import type { ResultItemOf } from "../../../core/catalog/model/queries.ts";
 import type { LeaderTime } from "../../../core/catalog/model/records.ts";
+import { isServerOutageError, messageOf } from "../../../core/errors/errors.ts";
 import { concatenatedItemPieces, jsonArrayPieces } from "../../../core/go/json-write.ts";
 import { parseBool } from "../../../core/go/numbers.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import type { Steps } from "../../../core/limits/steps.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
-import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
-import { isServerOutageError, messageOf } from "../../../core/types/errors.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
+import { type Bytes, emptyBytes, utf8 } from "../../../core/values/bytes.ts";
 import { formatLocalTimestamp, utc } from "../../../core/values/time-zone.ts";
 import { callerOf } from "../access.ts";
 import { changeJson } from "../change-shapes.ts";

@@ -6,7 +6,8 @@ import { proxyShape } from "../../../core/connect/proxy-shape.ts";
 import { formatHash, type Hash, hashInt, hashJson, hashList, hashMap, hashString } from "../../../core/go/hash-structure.ts";
 import { anything, int, pointer, type Shape, text, zeroOf } from "../../../core/schema/schema.ts";
 import { mapFields, shapeVariant } from "../../../core/schema/table.ts";
-import { isObject, type Json, type StringMap } from "../../../core/types/json.ts";
+import type { Json, StringMap } from "../../../core/types/json.ts";
+import { isObject } from "../../../core/values/json.ts";
 import { agentServiceJson } from "../shapes.ts";
 
 /** Many requests may wait for one service, and each change at the agent wakes them all. */

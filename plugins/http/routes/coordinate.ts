@@ -1,10 +1,10 @@
 /** /v1/coordinate/: the network coordinates of nodes, which model round-trip times. */
 import type { CoordinateEntry } from "../../../core/catalog/model/queries.ts";
+import { rejected } from "../../../core/errors/errors.ts";
 import type { Decoded } from "../../../core/go/json-decode.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
-import { emptyBytes } from "../../../core/types/bytes.ts";
 import type { Coordinate } from "../../../core/types/coordinate.ts";
-import { rejected } from "../../../core/types/errors.ts";
+import { emptyBytes } from "../../../core/values/bytes.ts";
 import { asNumber, asString, asStruct, coordinateUpdateGoType, readBody } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Method, Route } from "../internal.ts";

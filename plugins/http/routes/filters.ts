@@ -7,10 +7,10 @@ import type { Member } from "../../../core/api/cluster.ts";
 import { compileFilter } from "../../../core/catalog/filter/filter.ts";
 import { checkFields, serviceFields } from "../../../core/catalog/filter/filter-fields.ts";
 import type { CheckRecord, ServiceFields } from "../../../core/catalog/model/records.ts";
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import { filterBudget } from "../../../core/limits/step-budget.ts";
 import { int, map, type Shape, struct, text } from "../../../core/schema/schema.ts";
 import type { RecordShape } from "../../../core/schema/table.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import { serfMemberStatusCodes } from "../shapes.ts";
 
 /** Returns undefined for an empty expression. Throws `rejected` with Consul's text. */

@@ -5,7 +5,7 @@ import type { CheckServiceNode } from "../../../core/catalog/model/records.ts";
 import { type JsonTextParts, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import type { Steps } from "../../../core/limits/steps.ts";
-import { emptyBytes } from "../../../core/types/bytes.ts";
+import { emptyBytes } from "../../../core/values/bytes.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { type ReadParameters, readParametersRefusingNs } from "../query.ts";

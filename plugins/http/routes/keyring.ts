@@ -1,11 +1,11 @@
 /** /v1/operator/keyring: the keys that encrypt gossip, in the pools of all datacenters. */
 
 import type { KeyringRequest, KeyringResponse } from "../../../core/api/keyring.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { bool, type DecodedFields, string, struct, uint8 } from "../../../core/go/json-decode.ts";
 import { jsonArray, jsonMap, jsonString, jsonStringMap } from "../../../core/go/json-write.ts";
 import { atoi, parseBool } from "../../../core/go/numbers.ts";
 import { formatMultiError } from "../../../core/go/text.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import { readBody } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";

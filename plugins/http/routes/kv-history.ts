@@ -1,8 +1,8 @@
 /** /v1/operator/kv-history: the prefixes for which the servers keep earlier versions of keys. */
 import type { KvHistoryRule } from "../../../core/catalog/model/changes.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { isPretty, parseWriteOptions, readParameters, refuseNamespace } from "../query.ts";

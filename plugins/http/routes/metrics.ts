@@ -3,8 +3,8 @@
 import { jsonArray, jsonString, jsonStringMap, sortByBytes } from "../../../core/go/json-write.ts";
 import type { Timer } from "../../../core/ports/clock.ts";
 import type { MetricAggregate, MetricGauge, MetricLabels, Metrics, ReadableMetrics } from "../../../core/ports/telemetry.ts";
-import { emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import type { EpochMillis } from "../../../core/types/ids.ts";
+import { emptyBytes, utf8 } from "../../../core/values/bytes.ts";
 import { callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest } from "../extension.ts";

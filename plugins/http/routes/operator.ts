@@ -1,9 +1,9 @@
 /** /v1/operator/raft/: lists the Raft peers, removes one, and transfers leadership. */
 import { permissionsTo } from "../../../core/acl/operations.ts";
 import { authorizeRequest, requirePermissions } from "../../../core/api/admit.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { jsonArray, jsonString } from "../../../core/go/json-write.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { isPretty, readParameters } from "../query.ts";

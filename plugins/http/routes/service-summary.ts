@@ -3,8 +3,8 @@
 import type { InstanceBehindGateway } from "../../../core/catalog/model/connect-records.ts";
 import type { CheckServiceNode, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import { rowsBetweenPauses, sortInSteps } from "../../../core/limits/steps.ts";
-import { compareAsUtf8 } from "../../../core/types/bytes.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
+import { compareAsUtf8 } from "../../../core/values/bytes.ts";
 import { foldCase, listedSpelling } from "../../../core/values/names.ts";
 
 /** One service in the list of services. */

@@ -18,7 +18,8 @@ import {
 } from "../../../core/connect/intentions.ts";
 import { type JsonTextParts, jsonInInsertionOrder, jsonListFieldParts } from "../../../core/go/json-write.ts";
 import { rowsBetweenPauses, type Steps } from "../../../core/limits/steps.ts";
-import { isObject, type Json, type JsonObject } from "../../../core/types/json.ts";
+import type { Json, JsonObject } from "../../../core/types/json.ts";
+import { isObject } from "../../../core/values/json.ts";
 import { proxyDestinationName, summarizeServices, summaryFields } from "./service-summary.ts";
 
 interface TopologyInput {

@@ -16,6 +16,7 @@ import {
 } from "../../../core/catalog/model/commands.ts";
 import { nodeRecordShape } from "../../../core/catalog/model/record-tables.ts";
 import { tenancyFields } from "../../../core/config/definitions/unsupported-fields.ts";
+import { AgentError, rejected } from "../../../core/errors/errors.ts";
 import { JsonError, parseLiteralJsonBody } from "../../../core/go/json.ts";
 import {
   bytes,
@@ -29,8 +30,7 @@ import {
 } from "../../../core/go/json-decode.ts";
 import { indentJson, jsonArray, jsonArrayPieces, jsonString } from "../../../core/go/json-write.ts";
 import { jsonReader } from "../../../core/schema/read.ts";
-import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError, rejected } from "../../../core/types/errors.ts";
+import { type Bytes, emptyBytes, utf8 } from "../../../core/values/bytes.ts";
 import {
   asNumber,
   asString,

@@ -1,5 +1,5 @@
 /** Consul's endpoints that this agent refuses. docs/reference/differences.md gives the reasons. */
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { textReply } from "../reply.ts";
 import type { Route } from "../route.ts";
 

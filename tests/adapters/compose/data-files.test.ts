@@ -9,7 +9,7 @@ import { encodeHead, FrameHeaderEncoder, snapshotMagic } from "../../../adapters
 import { encodeCommand } from "../../../core/agent/server/raft/fsm.ts";
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
 import { entryCommand, entryConfiguration, entryNoop, entryPiece } from "../../../core/raft/messages.ts";
-import { concat, emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
+import { concat, emptyBytes, text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it, itExceptOn, itWithCleanup } from "../../support/harness.ts";
 import { temporaryFolder } from "../../support/system.ts";
 

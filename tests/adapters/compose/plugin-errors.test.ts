@@ -6,8 +6,8 @@ import { exitAtUncaughtError, redirectConsole } from "../../../adapters/compose/
 import { filesImportedBy } from "../../../adapters/compose/loading/ownership.ts";
 import { catchUncaught, stackFilesOf } from "../../../adapters/compose/loading/uncaught.ts";
 import { StatusTracker } from "../../../adapters/plugin/support/status.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { Logger } from "../../../core/ports/mod.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { pluginFiles } from "../../support/plugin-files.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";

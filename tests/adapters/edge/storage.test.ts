@@ -1,6 +1,6 @@
 import { SqlAlarms } from "../../../adapters/edge/sql-alarms.ts";
 import { createSqlStore } from "../../../adapters/edge/sql-store.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { alarmsContract } from "../../contract/alarms.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { FakeStorage } from "./fake-storage.ts";

@@ -1,5 +1,5 @@
 import { BackgroundOutput } from "../../../adapters/node-api/host/background-output.ts";
-import { type Bytes, text } from "../../../core/types/bytes.ts";
+import { type Bytes, text } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

@@ -22,7 +22,7 @@ import { NodeFileStore } from "../../../adapters/node-api/storage/files.ts";
 import { withLivenessSockets } from "../../../adapters/node-api/storage/liveness-socket.ts";
 import { bootId } from "../../../adapters/node-api/system/boot-id.ts";
 import { createClock } from "../../../adapters/node-api/system/clock.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it, itExceptOn } from "../../support/harness.ts";
 
 const clock = createClock();

@@ -1,6 +1,6 @@
 import { createPerAddressDatagrams } from "../../../adapters/node-api/net/every-address.ts";
 import { createClock } from "../../../adapters/node-api/system/clock.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 /** Binds to all addresses. The sockets with these numbers find the port in use; 1 is the probe. */

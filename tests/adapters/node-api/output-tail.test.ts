@@ -1,5 +1,5 @@
 import { OutputTail } from "../../../adapters/node-api/processes/processes.ts";
-import { concat } from "../../../core/types/bytes.ts";
+import { concat } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 

@@ -3,7 +3,7 @@ import { PassThrough } from "node:stream";
 import { LeftoverOutputs, leftoverOutputsMax, OutputReader } from "../../../adapters/node-api/processes/process-output.ts";
 import { createProcesses } from "../../../adapters/node-api/processes/processes.ts";
 import { ExhaustionRetrier } from "../../../adapters/node-api/system/resource-exhaustion.ts";
-import { text } from "../../../core/types/bytes.ts";
+import { text } from "../../../core/values/bytes.ts";
 import { script } from "../../support/child-script.ts";
 import { assert, describe, it, itExceptOn } from "../../support/harness.ts";
 import { silent } from "../../support/raft-driver.ts";

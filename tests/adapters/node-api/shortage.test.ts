@@ -8,7 +8,7 @@ import { openStorage } from "../../../adapters/node-api/storage/storage.ts";
 import { createClock } from "../../../adapters/node-api/system/clock.ts";
 import { ExhaustionRetrier } from "../../../adapters/node-api/system/resource-exhaustion.ts";
 import { collect, entry, stream } from "../../../adapters/storage/test-data.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { Warnings } from "../../../core/warnings/warnings.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { silent } from "../../support/raft-driver.ts";

@@ -3,8 +3,8 @@
 import { ConsulError } from "../../../adapters/client/errors.ts";
 import { ownerOfError } from "../../../adapters/plugin/support/status.ts";
 import { aclNotBootstrappedError, unknownTokenError } from "../../../core/acl/denial.ts";
+import { dialPrefix, noKnownServersMessage } from "../../../core/errors/errors.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { dialPrefix, noKnownServersMessage } from "../../../core/types/errors.ts";
 import { httpRoutes, notRunningMessage } from "../../../plugins/http/route.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { hosted } from "./hosted.ts";

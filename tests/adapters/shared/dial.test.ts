@@ -1,5 +1,5 @@
 import { dial } from "../../../adapters/shared/http/dial.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";

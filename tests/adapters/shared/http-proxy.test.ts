@@ -1,9 +1,9 @@
 import { createHttpClient } from "../../../adapters/shared/http/http-client.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
 import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
-import { text, toHex, utf8 } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { text, toHex, utf8 } from "../../../core/values/bytes.ts";
 import { World } from "../../simulator/world.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

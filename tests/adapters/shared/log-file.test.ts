@@ -1,5 +1,5 @@
 import { LogFile, type LogFileOptions, waitingCharactersMax } from "../../../adapters/shared/telemetry/log-file.ts";
-import { text } from "../../../core/types/bytes.ts";
+import { text } from "../../../core/values/bytes.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { RaisedWarnings } from "../../support/raised-warnings.ts";

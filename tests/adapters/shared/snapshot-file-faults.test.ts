@@ -12,9 +12,9 @@ import {
 import { SnapshotFiles } from "../../../adapters/shared/storage/snapshot-files.ts";
 import { collect, pattern, stream } from "../../../adapters/storage/test-data.ts";
 import { encode } from "../../../core/codec/cbor.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { SnapshotMeta } from "../../../core/ports/storage.ts";
-import { type Bytes, concat, emptyBytes, equalBytes, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { type Bytes, concat, emptyBytes, equalBytes, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { ObservedDirectory } from "../../support/observed-directory.ts";
 

@@ -4,7 +4,7 @@ import { FrameHeaderEncoder, snapshotMagic } from "../../../adapters/shared/stor
 import { SnapshotFiles } from "../../../adapters/shared/storage/snapshot-files.ts";
 import { collect, stream } from "../../../adapters/storage/test-data.ts";
 import { encode } from "../../../core/codec/cbor.ts";
-import { concat, emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
+import { concat, emptyBytes, text, utf8 } from "../../../core/values/bytes.ts";
 import { SimDirectory } from "../../simulator/directory.ts";
 import { SimFiles } from "../../simulator/files.ts";
 import { assert, describe, it } from "../../support/harness.ts";

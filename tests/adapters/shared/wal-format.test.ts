@@ -13,7 +13,7 @@ import { applyMask, hasUnwrittenPart, maskIfLooksUnwritten } from "../../../adap
 import { entry } from "../../../adapters/storage/test-data.ts";
 import { encode, encodedBytesMax } from "../../../core/codec/cbor.ts";
 import { crc32 } from "../../../core/codec/checksums.ts";
-import { type Bytes, concat } from "../../../core/types/bytes.ts";
+import { type Bytes, concat } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const salt = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8);

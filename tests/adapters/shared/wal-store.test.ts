@@ -3,8 +3,8 @@ import { WalRaftStore, type WalRaftStoreOptions } from "../../../adapters/shared
 import { decodeSegmentHeader } from "../../../adapters/shared/storage/wal.ts";
 import { decodeDurableMark } from "../../../adapters/shared/storage/wal-mark.ts";
 import { entry } from "../../../adapters/storage/test-data.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { RaftWrite, StoredLog } from "../../../core/ports/storage.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { ObservedDirectory } from "../../support/observed-directory.ts";
 

@@ -5,7 +5,7 @@
 
 import { encodeRecord, encodeSegmentHeader, firstRecordOffset, scanSegment } from "../../../adapters/shared/storage/wal.ts";
 import { encodeBatch } from "../../../adapters/shared/storage/wal-batch.ts";
-import { concat } from "../../../core/types/bytes.ts";
+import { concat } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 

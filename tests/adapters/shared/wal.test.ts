@@ -8,7 +8,7 @@ import {
 } from "../../../adapters/shared/storage/wal.ts";
 import { encodeBatch, type WalBatch } from "../../../adapters/shared/storage/wal-batch.ts";
 import { crc32 } from "../../../core/codec/checksums.ts";
-import { concat } from "../../../core/types/bytes.ts";
+import { concat } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 

@@ -2,7 +2,7 @@
 import net from "node:net";
 import { encode } from "../../../core/codec/msgpack.ts";
 import { encodePushNodeState, messageType } from "../../../core/swim/wire.ts";
-import { type Bytes, concat } from "../../../core/types/bytes.ts";
+import { type Bytes, concat } from "../../../core/values/bytes.ts";
 import { RunningAgent } from "../../support/program.ts";
 import { type Measurement, TurnMeter } from "./meter.ts";
 

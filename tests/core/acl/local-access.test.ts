@@ -8,7 +8,7 @@ import {
   permissionsToRegisterService,
 } from "../../../core/api/local-access.ts";
 import { parseCheck, parseService } from "../../../core/config/definitions-from-code.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const agent = {

@@ -2,9 +2,9 @@
 import { normalizeResourceName } from "../../../core/acl/authorizer.ts";
 import { checkNewRules, parseRules } from "../../../core/acl/rules.ts";
 import { templates } from "../../../core/acl/templates.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { finish } from "../../../core/limits/steps.ts";
 import { policyCharactersMax } from "../../../core/limits/work-limits.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import { validateTemplatedPolicy } from "../../../plugins/acl/admin/sources.ts";
 import { rulesText } from "../../../plugins/acl/explain.ts";
 import { callerWith, grantsWith } from "../../support/acl-grants.ts";

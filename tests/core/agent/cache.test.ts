@@ -2,11 +2,11 @@
 import { AgentCache } from "../../../core/agent/cache/cache.ts";
 import { disabledAclApi } from "../../../core/api/acl.ts";
 import type { BlockingOptions, StoreApi } from "../../../core/api/store.ts";
+import { AgentError, type ErrorCode } from "../../../core/errors/errors.ts";
 import { CacheBudget } from "../../../core/limits/cache-budget.ts";
 import { cacheBytesMax, cacheEntriesMax, cacheKeyLengthMax } from "../../../core/limits/work-limits.ts";
 import { noMetrics } from "../../../core/ports/telemetry.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { AgentError, type ErrorCode } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
 

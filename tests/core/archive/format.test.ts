@@ -1,8 +1,8 @@
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { type ArchiveMeta, decompressArchive, parseMeta, readArchive, writeArchive } from "../../../core/archive/format.ts";
 import { tarEnd, tarHeader, tarPadding } from "../../../core/archive/tar.ts";
-import { type Bytes, concat, equalBytes, piecesOf, toHex, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
+import { type Bytes, concat, equalBytes, piecesOf, toHex, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { stride } from "../../support/repetitions.ts";

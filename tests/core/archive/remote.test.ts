@@ -6,7 +6,7 @@ import { RemoteSnapshotApi } from "../../../core/archive/remote.ts";
 import { encode } from "../../../core/codec/msgpack.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { type Bytes, equalBytes, readWhole } from "../../../core/types/bytes.ts";
+import { type Bytes, equalBytes, readWhole } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

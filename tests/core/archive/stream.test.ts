@@ -6,10 +6,10 @@
 import type { SnapshotApi } from "../../../core/api/archive.ts";
 import { fetchSnapshot, pushSnapshot, serveSnapshotStream } from "../../../core/archive/stream.ts";
 import { encode } from "../../../core/codec/msgpack.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { firstByte, readFirstByte } from "../../../core/rpc/first-byte.ts";
-import { concat, readWhole, text, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { concat, readWhole, text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 

@@ -1,6 +1,6 @@
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
-import { concat } from "../../../core/types/bytes.ts";
+import { concat } from "../../../core/values/bytes.ts";
 import { linksTo, putAuthMethod, putBindingRule, putPolicy, putRole, putToken, tokenOf } from "../../support/acl-records.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

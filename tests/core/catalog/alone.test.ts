@@ -3,7 +3,7 @@
  * in; answers and notifications come out.
  */
 import { Catalog } from "../../../core/catalog/catalog.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("the catalog by itself", () => {

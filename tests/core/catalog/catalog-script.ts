@@ -33,9 +33,9 @@ import type {
   ServiceRecord,
   SessionRecord,
 } from "../../../core/catalog/model/records.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import type { OrderedMap } from "../../../core/structures/ordered-map.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 
 export interface Case {
   readonly title: string;

@@ -5,7 +5,7 @@ import type { Command, KvOp } from "../../../core/catalog/model/commands.ts";
 import type { QueryOf } from "../../../core/catalog/model/queries.ts";
 import { ResultFilter } from "../../../core/catalog/model/result-filter.ts";
 import { isDeletion } from "../../../core/catalog/tables/kv-history.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { checkFields, registration, serviceFields } from "../../support/registration.ts";

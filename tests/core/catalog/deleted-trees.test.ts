@@ -4,7 +4,7 @@ import type { Command, TxnOp } from "../../../core/catalog/model/commands.ts";
 import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import { Journal } from "../../../core/catalog/tables/journal.ts";
 import { KvTable } from "../../../core/catalog/tables/kv-table.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const count = 5000;

@@ -4,8 +4,8 @@
  */
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, TxnOp } from "../../../core/catalog/model/commands.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { checkFields, registration, serviceFields } from "../../support/registration.ts";
 

@@ -5,7 +5,7 @@
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, KvOp } from "../../../core/catalog/model/commands.ts";
 import { type Query, resultFromItems } from "../../../core/catalog/model/queries.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { registration, serviceFields } from "../../support/registration.ts";
 import { fillCatalog } from "./long-catalog.ts";

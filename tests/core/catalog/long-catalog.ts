@@ -3,7 +3,7 @@
  * nodes with a service and a check each.
  */
 import type { Command } from "../../../core/catalog/model/commands.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { checkFields, registration, serviceFields } from "../../support/registration.ts";
 
 export function fillCatalog(apply: (command: Command) => unknown): void {

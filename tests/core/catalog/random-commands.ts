@@ -6,7 +6,7 @@
 import type { Command, KvOp, TxnOp } from "../../../core/catalog/model/commands.ts";
 import type { ServiceFields } from "../../../core/catalog/model/records.ts";
 import { parseEntry } from "../../../core/connect/entry-rules.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { fc } from "../../support/property.ts";
 
 const anyKey = fc.constantFrom("a", "a/", "a/b", "a/b/c", "a/c", "b", "b/a", "é", "😀");

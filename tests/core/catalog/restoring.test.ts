@@ -6,7 +6,7 @@
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
 import { encode } from "../../../core/codec/cbor.ts";
-import { type Bytes, concat, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, concat, emptyBytes, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { checkFields } from "../../support/registration.ts";

@@ -6,7 +6,7 @@ import type { Command, KvOp, TxnOp } from "../../../core/catalog/model/commands.
 import { defaultCaConfiguration } from "../../../core/connect/ca-settings.ts";
 import { decodeEntry } from "../../../core/connect/entry-decode.ts";
 import { normalizeAndValidateEntry } from "../../../core/connect/entry-rules.ts";
-import { concat, utf8 } from "../../../core/types/bytes.ts";
+import { concat, utf8 } from "../../../core/values/bytes.ts";
 import { linksTo, putAuthMethod, putBindingRule, putPolicy, putRole, putToken, tokenOf } from "../../support/acl-records.ts";
 import { sampleEntries } from "../../support/config-entries.ts";
 import { checkFields, registration, serviceFields, sessionFields } from "../../support/registration.ts";

@@ -2,7 +2,7 @@
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, NewSession } from "../../../core/catalog/model/commands.ts";
 import type { ResultFilter } from "../../../core/catalog/model/result-filter.ts";
-import { emptyBytes } from "../../../core/types/bytes.ts";
+import { emptyBytes } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { checkFields, registration, sessionFields } from "../../support/registration.ts";
 

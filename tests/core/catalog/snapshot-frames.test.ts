@@ -7,8 +7,8 @@ import { type Command, commandDepthMax, type RegisterCommand } from "../../../co
 import type { ServiceFields } from "../../../core/catalog/model/records.ts";
 import { frameBytesTarget } from "../../../core/catalog/snapshot/snapshot.ts";
 import { decode, encode } from "../../../core/codec/cbor.ts";
-import { emptyBytes } from "../../../core/types/bytes.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
+import { emptyBytes } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { registration, serviceFields } from "../../support/registration.ts";
 

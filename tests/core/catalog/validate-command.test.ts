@@ -15,7 +15,7 @@ import { decode, encode } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import { entryKinds } from "../../../core/connect/entry-schema.ts";
 import { readMethodOf } from "../../../core/endpoints/methods.ts";
-import { concat, utf8 } from "../../../core/types/bytes.ts";
+import { concat, utf8 } from "../../../core/values/bytes.ts";
 import { deepEqual } from "../../../core/values/same.ts";
 import {
   checkJson,

@@ -1,5 +1,5 @@
 import { decode, decodeZeroCopy, depthMax, encode, encodeToScratch, tryDecode } from "../../../core/codec/cbor.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { anyCharacter, fc } from "../../support/property.ts";
 import { slowTest } from "../../support/repetitions.ts";

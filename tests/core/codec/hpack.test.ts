@@ -1,5 +1,5 @@
 import { decodeHeaders, encodeHeaders, type Header } from "../../../core/codec/hpack.ts";
-import { type Bytes, fromHex, toHex } from "../../../core/types/bytes.ts";
+import { type Bytes, fromHex, toHex } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 

@@ -4,7 +4,7 @@ import { crc32 } from "../../../core/codec/checksums.ts";
 import { lzwDecodeInSteps, lzwEncode } from "../../../core/codec/lzw.ts";
 import { finish } from "../../../core/limits/steps.ts";
 import { ceilLog2, ceilLog10, log2, log10 } from "../../../core/structures/log2.ts";
-import { toHex, utf8 } from "../../../core/types/bytes.ts";
+import { toHex, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { root } from "../../support/system.ts";

@@ -12,7 +12,7 @@ import {
 } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
 import { finish } from "../../../core/limits/steps.ts";
-import { equalBytes, text, toHex, utf8 } from "../../../core/types/bytes.ts";
+import { equalBytes, text, toHex, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { slowTest } from "../../support/repetitions.ts";

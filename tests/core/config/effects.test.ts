@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { configKeys, type KeyRow } from "../../../core/config/schema/keys.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { root } from "../../support/system.ts";
 import { configHost } from "./host.ts";

@@ -1,5 +1,5 @@
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { readCases } from "./cases.ts";
 import { configHost } from "./host.ts";

@@ -1,7 +1,7 @@
 import { AGENT_FLAGS, type GivenFlag, sourcesFromFlags } from "../../../core/config/flags.ts";
 import { loadConfig } from "../../../core/config/load.ts";
 import { configKeys } from "../../../core/config/schema/keys.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { readCases } from "./cases.ts";
 import { configHost } from "./host.ts";

@@ -3,7 +3,7 @@
  * default.
  */
 import type { ConfigHost } from "../../../core/config/load.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 
 type Interfaces = ReturnType<ConfigHost["interfaces"]>;
 

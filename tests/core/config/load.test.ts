@@ -2,7 +2,7 @@ import type { AgentConfig } from "../../../core/config/config.ts";
 import { type ConfigSources, emptySources, loadConfig, loadServicesFromFile } from "../../../core/config/load.ts";
 import { configKeys } from "../../../core/config/schema/keys.ts";
 import { unsupportedKeyGroups } from "../../../core/config/schema/unsupported.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { readCases } from "./cases.ts";
 import { configHost } from "./host.ts";

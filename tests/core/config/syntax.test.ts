@@ -1,11 +1,11 @@
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { formatDuration, parseDuration } from "../../../core/go/duration.ts";
 import { parseJson, parseLiteralJsonBody } from "../../../core/go/json.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { type HclValue, parseHcl } from "../../../core/hcl/hcl.ts";
 import { jsonBodyLimits } from "../../../core/limits/work-limits.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { anyCharacter, fc } from "../../support/property.ts";
 import { configHost } from "./host.ts";

@@ -1,6 +1,6 @@
 import { encodeFrames, readFrame } from "../../../core/dns/frames.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
-import { type Bytes, emptyBytes } from "../../../core/types/bytes.ts";
+import { type Bytes, emptyBytes } from "../../../core/values/bytes.ts";
 import { countCopiedBytes, sourceInPieces } from "../../support/copies.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

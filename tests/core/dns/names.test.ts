@@ -1,8 +1,8 @@
 import dnsPacket from "dns-packet";
 import { readFrame, writeFrame } from "../../../core/dns/frames.ts";
 import { concurrentLookupsMax, DnsResolver } from "../../../core/dns/names.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 

@@ -4,7 +4,7 @@ import { decode, encode } from "../../../core/codec/msgpack.ts";
 import { fetchGrants } from "../../../core/endpoints/acl-resolve.ts";
 import { encodeAclRecord } from "../../../core/endpoints/wire/acl.ts";
 import type { Struct } from "../../../core/endpoints/wire/values.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { grantsWith } from "../../support/acl-grants.ts";
 import { linksTo } from "../../support/acl-records.ts";
 import { assert, describe, it } from "../../support/harness.ts";

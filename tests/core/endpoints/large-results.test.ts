@@ -11,7 +11,7 @@ import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.t
 import { readMethodOf } from "../../../core/endpoints/methods.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { transferStallMax } from "../../../core/time/transfer.ts";
-import { readWhole, text, utf8 } from "../../../core/types/bytes.ts";
+import { readWhole, text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 

@@ -14,7 +14,7 @@ import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.t
 import { rpcEndpoints } from "../../../core/endpoints/endpoints.ts";
 import { readMethodOf } from "../../../core/endpoints/methods.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { type Bytes, equalBytes } from "../../../core/types/bytes.ts";
+import { type Bytes, equalBytes } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { registration, serviceFields } from "../../support/registration.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";

@@ -15,6 +15,7 @@ import type { Command, CommandResult } from "../../../core/catalog/model/command
 import type { AgentConfig } from "../../../core/config/config.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { rpcEndpoints } from "../../../core/endpoints/endpoints.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { ResponseBudget } from "../../../core/limits/response-budget.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Crypto } from "../../../core/ports/crypto.ts";
@@ -22,7 +23,6 @@ import type { MemorySizes } from "../../../core/ports/memory.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import { RpcClient } from "../../../core/rpc/client.ts";
 import { createRpcServer, type RpcHandler, type RpcServer } from "../../../core/rpc/server.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import { noServerMonitor, noSilenceDetector } from "../../support/current-server.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { VirtualWorld } from "../../support/virtual.ts";

@@ -22,7 +22,7 @@ import {
   encodeQueryOptions,
 } from "../../../core/endpoints/wire/query-options.ts";
 import { readRequest, readResponse } from "../../../core/rpc/codec.ts";
-import { toHex } from "../../../core/types/bytes.ts";
+import { toHex } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { withoutEmpty } from "../../support/response-diff.ts";
 import { bytesOf, vectors } from "../swim/support.ts";

@@ -1,7 +1,7 @@
+import { messageOf } from "../../../core/errors/errors.ts";
 import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
 import { parseHttpUrl, resolveLocation } from "../../../core/go/http-url.ts";
 import { formatAddress } from "../../../core/ports/net.ts";
-import { messageOf } from "../../../core/types/errors.ts";
 import { assert, it } from "../../support/harness.ts";
 import { runBlocks } from "../../support/script.ts";
 

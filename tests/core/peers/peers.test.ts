@@ -3,14 +3,14 @@
  * connection means.
  */
 
+import { AgentError, leadershipLostMessage } from "../../../core/errors/errors.ts";
 import { encodeFrame, FrameReader, frameType, Outbox } from "../../../core/peers/frames.ts";
 import { decodeFailure, encodeFailure, encodeHello, type ServerSelfReport } from "../../../core/peers/handshake.ts";
 import { Peers } from "../../../core/peers/peers.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
-import { type Bytes, concat, text, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError, leadershipLostMessage } from "../../../core/types/errors.ts";
+import { type Bytes, concat, text, utf8 } from "../../../core/values/bytes.ts";
 import { dataFormat } from "../../../core/version.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { helloOf } from "../../support/hello.ts";

@@ -1,9 +1,9 @@
 import type { AgentApi } from "../../../core/api/agent.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { createHooks } from "../../../core/plugin/hooks.ts";
 import { type AnyPlugin, PluginHost, pluginConfigKeys } from "../../../core/plugin/host.ts";
 import type { ExtensionPoint, InternalPlugin } from "../../../core/plugin/plugin.ts";
 import type { Logger, Runtime } from "../../../core/ports/mod.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import { pluginErrors, pluginFailed } from "../../../core/warnings/plugins.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { RaisedWarnings } from "../../support/raised-warnings.ts";

@@ -5,7 +5,7 @@
  */
 import { entryCommand, raftTiming } from "../../../core/raft/messages.ts";
 import { RaftMachine } from "../../../core/raft/raft.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";
 

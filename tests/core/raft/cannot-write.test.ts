@@ -3,7 +3,7 @@ import type { LogEntry } from "../../../core/ports/storage.ts";
 import { entryCommand, entryPiece, raftTiming } from "../../../core/raft/messages.ts";
 import { splitIntoPieces } from "../../../core/raft/pieces.ts";
 import { RaftMachine } from "../../../core/raft/raft.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";
 

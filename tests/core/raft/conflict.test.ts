@@ -4,7 +4,7 @@ import { throwOnAppendConflict, throwOnSnapshotConflict, withPreviousEntryChecks
 import { RaftLog } from "../../../core/raft/log.ts";
 import { type Append, entryCommand, type SnapshotChunk } from "../../../core/raft/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../core/raft/wire.ts";
-import { emptyBytes, utf8 } from "../../../core/types/bytes.ts";
+import { emptyBytes, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const envelope = { from: "leader", to: "follower", term: 9 };

@@ -1,9 +1,9 @@
 import { MemoryRaftStore, MemorySnapshotStore } from "../../../adapters/shared/storage/memory.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { RaftWrite } from "../../../core/ports/storage.ts";
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
 import { defaultLimits, entryCommand, entryConfiguration, entryNoop } from "../../../core/raft/messages.ts";
-import { type Bytes, concat, text, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { type Bytes, concat, text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { openSingle } from "../../support/raft-driver.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";

@@ -1,11 +1,11 @@
 /** Three drivers over a network of encoded messages, in virtual time, as the agent runs them. */
 import { MemoryRaftStore, MemorySnapshotStore } from "../../../adapters/shared/storage/memory.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { type Clock, runInMicrotask, type Timer } from "../../../core/ports/clock.ts";
 import { loadRaft, RaftDriver } from "../../../core/raft/driver.ts";
 import { type Configuration, entryCommand, type RaftLimits, raftTiming } from "../../../core/raft/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../core/raft/wire.ts";
-import { type Bytes, concat, text, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { type Bytes, concat, text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { seededRandom, silent } from "../../support/raft-driver.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";

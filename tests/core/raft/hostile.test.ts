@@ -2,12 +2,13 @@
  * A peer, or an attacker that poses as one, may send anything. The machine keeps its invariants.
  * It throws only `log-conflict`, and leaves its log as it was.
  */
+
+import { hasErrorCode } from "../../../core/errors/errors.ts";
 import { type Random, randomBelow } from "../../../core/ports/random.ts";
 import type { LogEntry } from "../../../core/ports/storage.ts";
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
 import { entryCommand, entryConfiguration, type RaftMessage, type WriteTicket } from "../../../core/raft/messages.ts";
 import { RaftMachine } from "../../../core/raft/raft.ts";
-import { hasErrorCode } from "../../../core/types/errors.ts";
 import { assert, describe, it, stepTrapped } from "../../support/harness.ts";
 import { seededRandom } from "../../support/raft-driver.ts";
 import { repetitions } from "../../support/repetitions.ts";

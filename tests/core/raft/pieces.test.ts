@@ -7,11 +7,11 @@ import { MemorySnapshotStore } from "../../../adapters/shared/storage/memory.ts"
 import { WriteReceiver, WriteSender } from "../../../core/agent/server/large-writes.ts";
 import { decodeRequest, encodeRequest, type ServerRequest } from "../../../core/agent/server/peer-requests.ts";
 import { encode } from "../../../core/codec/cbor.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { LogEntry } from "../../../core/ports/storage.ts";
 import { entryCommand, entryNoop, entryPiece } from "../../../core/raft/messages.ts";
 import { Assembler, commandBytesMax, pieceBytesMax, splitIntoPieces, unsplitBytesMax } from "../../../core/raft/pieces.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { openSingle } from "../../support/raft-driver.ts";

@@ -7,7 +7,7 @@ import type { HardState, LogEntry } from "../../../core/ports/storage.ts";
 import { type Configuration, entryCommand, type RaftMessage } from "../../../core/raft/messages.ts";
 import { RaftMachine } from "../../../core/raft/raft.ts";
 import { type RecoveryRecord, recoveryTerm, type StoredState } from "../../../core/raft/recovery.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { seededRandom } from "../../support/raft-driver.ts";

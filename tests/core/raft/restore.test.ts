@@ -2,7 +2,7 @@
 import { RaftLog } from "../../../core/raft/log.ts";
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
 import { RaftMachine } from "../../../core/raft/raft.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";
 

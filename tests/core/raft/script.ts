@@ -44,7 +44,7 @@ import {
 import { Assembler, splitIntoPieces } from "../../../core/raft/pieces.ts";
 import { RaftMachine, type RestoredRaftState } from "../../../core/raft/raft.ts";
 import { type RecoveryRecord, recoveryTerm } from "../../../core/raft/recovery.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 import { trapAmbient } from "../../support/harness.ts";
 import type { Command } from "../../support/script.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";

@@ -8,7 +8,7 @@ import { encodeConfiguration } from "../../../core/raft/membership.ts";
 import type { RaftInput, RaftMessage, SnapshotPoint } from "../../../core/raft/messages.ts";
 import type { RaftMachine } from "../../../core/raft/raft.ts";
 import { SnapshotTransfer } from "../../../core/raft/snapshot-transfer.ts";
-import { type Bytes, concat, equalBytes, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, concat, equalBytes, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { silent } from "../../support/raft-driver.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";

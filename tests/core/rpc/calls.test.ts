@@ -1,5 +1,6 @@
 import { encode, Malformed, type Value } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../../core/codec/value-stream.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { ConnectionBudget } from "../../../core/limits/connection-budget.ts";
 import { retryElsewhereMessage, retryLaterMessage } from "../../../core/limits/request-limit-errors.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
@@ -10,9 +11,8 @@ import { firstByte } from "../../../core/rpc/first-byte.ts";
 import { createRpcServer, type RpcHandler, type RpcServerOptions } from "../../../core/rpc/server.ts";
 import { YamuxSession } from "../../../core/rpc/yamux.ts";
 import { PauseAwareClock } from "../../../core/time/pause-aware-clock.ts";
-import { type Bytes, concat, text, toHex } from "../../../core/types/bytes.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { type Bytes, concat, text, toHex } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { slowTest } from "../../support/repetitions.ts";

@@ -1,6 +1,6 @@
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { type YamuxOptions, YamuxSession, type YamuxStream } from "../../../core/rpc/yamux.ts";
-import { type Bytes, concat, text, toHex, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, concat, text, toHex, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { type MemoryStream, streamPair, VirtualWorld } from "../../support/virtual.ts";

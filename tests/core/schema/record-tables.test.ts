@@ -30,7 +30,7 @@ import { jsonReader } from "../../../core/schema/read.ts";
 import { type Shape, text } from "../../../core/schema/schema.ts";
 import { field, mapFields, omit, propertyNamesWhere, type RecordShape, shapeVariant, table } from "../../../core/schema/table.ts";
 import { invalidProperty } from "../../../core/schema/validate.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { registrationBody } from "../../../plugins/cli/service-registration.ts";
 import { serviceHealthDescriptor } from "../../../plugins/grpc/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../plugins/grpc/protobuf.ts";

@@ -3,7 +3,7 @@ import { webcrypto } from "node:crypto";
 import type { Crypto } from "../../../core/ports/mod.ts";
 import { type CallOutcome, callBytesMax, MemberCalls } from "../../../core/serf/calls.ts";
 import type { CallFragment } from "../../../core/serf/inputs.ts";
-import { type Bytes, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom, VirtualClock } from "../../support/virtual-clock.ts";
 

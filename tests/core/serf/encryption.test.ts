@@ -5,6 +5,7 @@
 
 import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import { MemoryFileStore } from "../../../adapters/shared/storage/memory.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import type { Datagrams } from "../../../core/ports/datagrams.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import { shuffle } from "../../../core/ports/random.ts";
@@ -13,8 +14,7 @@ import type { Logger } from "../../../core/ports/telemetry.ts";
 import type { KeyOperation } from "../../../core/serf/keys.ts";
 import { createPool, type Pool, type PoolEvent, type PoolOptions } from "../../../core/serf/pool.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
-import { fromBase64, toBase64 } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { fromBase64, toBase64 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { VirtualWorld } from "../../support/virtual.ts";

@@ -15,7 +15,7 @@ import { Keyring } from "../../../core/swim/keyring.ts";
 import { openPacket } from "../../../core/swim/packets.ts";
 import { readStream, type StreamMessage } from "../../../core/swim/streams.ts";
 import { decodeMessage } from "../../../core/swim/wire.ts";
-import { type Bytes, concat } from "../../../core/types/bytes.ts";
+import { type Bytes, concat } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { bytesOf, platformCrypto, vectors } from "../swim/support.ts";

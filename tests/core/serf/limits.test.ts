@@ -18,7 +18,7 @@ import type { Alive, SwimMessage } from "../../../core/swim/messages.ts";
 import { openPacket, packPacket } from "../../../core/swim/packets.ts";
 import { readStream } from "../../../core/swim/streams.ts";
 import { decodeMessage, encodeMessage, messageType } from "../../../core/swim/wire.ts";
-import { type Bytes, concat, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, concat, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { platformCrypto } from "../swim/support.ts";
 

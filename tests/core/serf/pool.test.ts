@@ -8,7 +8,7 @@ import { encodeState } from "../../../core/serf/wire.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { encodeStream } from "../../../core/swim/streams.ts";
 import { encodeMessage } from "../../../core/swim/wire.ts";
-import { type Bytes, concat, emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, concat, emptyBytes, text, utf8 } from "../../../core/values/bytes.ts";
 import { CountedMetrics } from "../../support/counted.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualWorld } from "../../support/virtual.ts";

@@ -9,7 +9,7 @@ import { decodeSerf, encodeSerf } from "../../../core/serf/wire.ts";
 import { lanDefaults } from "../../../core/swim/config.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { openPacket } from "../../../core/swim/packets.ts";
-import { emptyBytes, toBase64, toHex, utf8 } from "../../../core/types/bytes.ts";
+import { emptyBytes, toBase64, toHex, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
 import { bytesOf, keysOf, platformCrypto, vectors } from "../swim/support.ts";

@@ -35,7 +35,7 @@ import { decodeSerf, encodeSerf, encodeState, encodeTags } from "../../../core/s
 import { lanDefaults } from "../../../core/swim/config.ts";
 import type { SwimMessage } from "../../../core/swim/messages.ts";
 import { decodeMessage } from "../../../core/swim/wire.ts";
-import { type Bytes, text, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, text, utf8 } from "../../../core/values/bytes.ts";
 import { stepTrapped, trapAmbient } from "../../support/harness.ts";
 import { bytesOfIp, durationOf, Hosts, type Options, splitCommand } from "../../support/member-script.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";

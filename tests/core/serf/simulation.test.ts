@@ -1,6 +1,6 @@
 import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import { randomBelow } from "../../../core/ports/random.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { calm, type Faults, type Host, PoolSimulation } from "./simulation.ts";
 

@@ -12,7 +12,7 @@ import { SerfMachine } from "../../../core/serf/serf.ts";
 import { type GossipConfig, lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { openPacket, packPacket } from "../../../core/swim/packets.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { assert, trapAmbient } from "../../support/harness.ts";
 import { platformCrypto } from "../swim/support.ts";
 

@@ -3,12 +3,12 @@
  * and it is read back whatever a crash has left of it.
  */
 
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import type { FileStore } from "../../../core/ports/storage.ts";
 import { emptySnapshot, parseSnapshot, renderChange, renderSnapshot, type SnapshotContent } from "../../../core/serf/snapshot.ts";
 import { loadSnapshot, SnapshotFile } from "../../../core/serf/snapshot-file.ts";
-import { type Bytes, concat, emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { type Bytes, concat, emptyBytes, text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { VirtualWorld } from "../../support/virtual.ts";

@@ -2,7 +2,7 @@ import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts"
 import type { FileStore } from "../../../core/ports/storage.ts";
 import { createPool, type PoolEvent } from "../../../core/serf/pool.ts";
 import { parseSnapshot, renderSnapshot } from "../../../core/serf/snapshot.ts";
-import { type Bytes, concat, emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, concat, emptyBytes, text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { VirtualWorld } from "../../support/virtual.ts";

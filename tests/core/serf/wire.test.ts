@@ -13,7 +13,7 @@ import {
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { openPacket } from "../../../core/swim/packets.ts";
 import { readStream } from "../../../core/swim/streams.ts";
-import { type Bytes, toHex, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, toHex, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { bytesOf, keysOf, platformCrypto, type Vector, vectors } from "../swim/support.ts";

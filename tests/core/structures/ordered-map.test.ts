@@ -1,5 +1,5 @@
 import { OrderedMap } from "../../../core/structures/ordered-map.ts";
-import { compareAsUtf8, compareBytes, utf8 } from "../../../core/types/bytes.ts";
+import { compareAsUtf8, compareBytes, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 

@@ -15,7 +15,7 @@ import type { SwimMessage } from "../../../core/swim/messages.ts";
 import { openPacket, packPacket } from "../../../core/swim/packets.ts";
 import { encodeStream, readStream } from "../../../core/swim/streams.ts";
 import { encodeMessage, messageType } from "../../../core/swim/wire.ts";
-import { type Bytes, concat, emptyBytes, toHex, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, concat, emptyBytes, toHex, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { bytesOf, type Decoded, keysOf, platformCrypto, type Vector, vectors } from "./support.ts";
 

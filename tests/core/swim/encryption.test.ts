@@ -6,13 +6,13 @@
 import { BudgetedByteSource, ByteBudget } from "../../../core/codec/byte-budget.ts";
 import { Malformed } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { finish } from "../../../core/limits/steps.ts";
 import { encryptionOverhead, open, seal } from "../../../core/swim/encryption.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
 import { compressPayload, openPacket, packPacket } from "../../../core/swim/packets.ts";
 import { encodeStream, readStream, type StreamMessage } from "../../../core/swim/streams.ts";
-import { type Bytes, concat, emptyBytes, toHex } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { type Bytes, concat, emptyBytes, toHex } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { bytesOf, keysOf, platformCrypto, type Vector, vectors } from "./support.ts";

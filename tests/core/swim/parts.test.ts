@@ -4,7 +4,7 @@ import { MemberTable } from "../../../core/swim/members.ts";
 import { pushPullInterval } from "../../../core/swim/push-pull.ts";
 import { SharedMemberStates } from "../../../core/swim/roster.ts";
 import { Suspicion, suspicionTimeoutMin } from "../../../core/swim/suspicion.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";

@@ -35,7 +35,7 @@ import type { SuspicionCause } from "../../../core/swim/evidence.ts";
 import type { MemberCondition, PushNodeState, SwimMessage } from "../../../core/swim/messages.ts";
 import { type SwimInput, SwimMachine } from "../../../core/swim/swim.ts";
 import { decodeMessage } from "../../../core/swim/wire.ts";
-import { type Bytes, emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, emptyBytes, text, utf8 } from "../../../core/values/bytes.ts";
 import { stepTrapped } from "../../support/harness.ts";
 import { bytesOfIp, durationOf, Hosts, type Options, splitCommand } from "../../support/member-script.ts";
 import { constantRandom } from "../../support/virtual-clock.ts";

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { aesGcm } from "../../../adapters/shared/crypto/aes-gcm.ts";
-import { type Bytes, fromBase64, fromHex } from "../../../core/types/bytes.ts";
+import { type Bytes, fromBase64, fromHex } from "../../../core/values/bytes.ts";
 import { root } from "../../support/system.ts";
 
 export interface Vector {

@@ -5,7 +5,7 @@ import { Keyring } from "../../../core/swim/keyring.ts";
 import { openPacket, packPacket } from "../../../core/swim/packets.ts";
 import { encodeStream, readStream } from "../../../core/swim/streams.ts";
 import { encodeMessage } from "../../../core/swim/wire.ts";
-import { type Bytes, toHex } from "../../../core/types/bytes.ts";
+import { type Bytes, toHex } from "../../../core/values/bytes.ts";
 import { countCopiedBytes } from "../../support/copies.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fromLatin1, gossipCompound, gossipCompressed, oversizedGossipParts } from "../../support/hostile-messages.ts";

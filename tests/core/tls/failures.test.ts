@@ -1,5 +1,5 @@
+import { AgentError, type ErrorCode } from "../../../core/errors/errors.ts";
 import { tlsWarningFor } from "../../../core/tls/failures.ts";
-import { AgentError, type ErrorCode } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const handshake = "tls: handshake failed: ";

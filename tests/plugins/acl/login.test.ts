@@ -2,8 +2,8 @@
 
 import { SignJWT, UnsecuredJWT } from "jose";
 import type { HttpClientRequest } from "../../../core/ports/http.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 import type { BindingRuleWithId } from "../../../plugins/acl/login/binding.ts";
 import { Authenticator } from "../../../plugins/acl/login/login.ts";
 import { recordingLogger } from "../../core/endpoints/rpc-pair.ts";

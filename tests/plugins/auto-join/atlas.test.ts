@@ -5,7 +5,7 @@ import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { proxyFromEnvironment } from "../../../core/go/http-proxy.ts";
 import type { Address, HttpClient, Logger } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { provider } from "../../../plugins/auto-join/providers/atlas.ts";
 import { createRendezvous, memoryStorage } from "../../../plugins/auto-join/rendezvous/extension.ts";
 import { openJoinAddressSource } from "../../../plugins/auto-join/source.ts";

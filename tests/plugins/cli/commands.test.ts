@@ -18,7 +18,7 @@ import type { Crypto } from "../../../core/ports/crypto.ts";
 import type { HttpClientRequest } from "../../../core/ports/http.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
-import { text } from "../../../core/types/bytes.ts";
+import { text } from "../../../core/values/bytes.ts";
 import { runCommandLine } from "../../../plugins/cli/command-line.ts";
 import type { CliContext } from "../../../plugins/cli/context.ts";
 import { FakeHost, type Scripted, ScriptedHttpClient } from "../../support/fake-host.ts";

@@ -6,8 +6,8 @@ import { type ArchiveMeta, readArchive, writeArchive } from "../../../core/archi
 import { dryRunRestore, openArchive, rewriteArchiveMeta, verifyArchive } from "../../../core/archive/verify.ts";
 import { encode } from "../../../core/codec/msgpack.ts";
 import { consulPeersInfoPhrase } from "../../../core/config/migration.ts";
-import { type Bytes, concat, text, toBase64, utf8 } from "../../../core/types/bytes.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
+import { type Bytes, concat, text, toBase64, utf8 } from "../../../core/values/bytes.ts";
 import type { Api } from "../../../plugins/cli/api/api.ts";
 import type { CliContext } from "../../../plugins/cli/context.ts";
 import { Crc64 } from "../../../plugins/cli/migrate/crc64.ts";

@@ -6,7 +6,7 @@ import { newAgentToken } from "../../../core/acl/tokens.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import { encode } from "../../../core/codec/msgpack.ts";
 import { termAfterMove, termAfterUndo } from "../../../core/config/migration.ts";
-import { type Bytes, concat, emptyBytes, text, toHex, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, concat, emptyBytes, text, toHex, utf8 } from "../../../core/values/bytes.ts";
 import { encodeEmptyLog, readBucket } from "../../../plugins/cli/migrate/bolt.ts";
 import { Crc64 } from "../../../plugins/cli/migrate/crc64.ts";
 import { consulEffect, type Effect, proconsulEffect } from "../../../plugins/cli/migrate/effects.ts";

@@ -1,6 +1,6 @@
 /** The checks and steps that `consul migrate in` and `consul migrate back` share. */
 import { termAfterMove } from "../../../core/config/migration.ts";
-import { text } from "../../../core/types/bytes.ts";
+import { text } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import {
   agentRows,

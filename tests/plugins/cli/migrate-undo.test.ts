@@ -2,7 +2,7 @@
 import { managementPolicyId } from "../../../core/acl/acl.ts";
 import { encode } from "../../../core/codec/msgpack.ts";
 import { undoneMoveBackPath } from "../../../core/config/migration.ts";
-import { concat, text } from "../../../core/types/bytes.ts";
+import { concat, text } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import {
   agentRows,

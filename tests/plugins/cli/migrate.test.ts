@@ -19,7 +19,7 @@ import type { Command } from "../../../core/catalog/model/commands.ts";
 import { encode } from "../../../core/codec/msgpack.ts";
 import { termAfterMove } from "../../../core/config/migration.ts";
 import { encodeConfiguration } from "../../../core/raft/membership.ts";
-import { type Bytes, concat } from "../../../core/types/bytes.ts";
+import { type Bytes, concat } from "../../../core/values/bytes.ts";
 import { runCommandLine } from "../../../plugins/cli/command-line.ts";
 import type { CliContext } from "../../../plugins/cli/context.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -1,9 +1,9 @@
 /** Property tests for everything that the command line parses and prints. */
 
+import { AgentError } from "../../../core/errors/errors.ts";
 import { parseExactJson } from "../../../core/go/json.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import { encodeQuery, escapeHost, escapePath } from "../../../core/go/url.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { ExactJson } from "../../../core/types/json.ts";
 import { closestMatch, runCommandLine } from "../../../plugins/cli/command-line.ts";
 import { entries } from "../../../plugins/cli/command-table.ts";

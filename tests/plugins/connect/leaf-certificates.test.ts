@@ -3,7 +3,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { createNodeApiRuntime } from "../../../adapters/node-api/runtime.ts";
 import { certificates } from "../../../adapters/shared/crypto/certificates.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { LeafCertificates } from "../../../plugins/connect/leaf-certificates.ts";
 import { LeafRenewer } from "../../../plugins/connect/leaf-holder.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";

@@ -9,9 +9,9 @@ import type { QueryKind, QueryOf, QueryResults } from "../../../core/catalog/mod
 import type { CheckRecord, CheckServiceNode, NodeRecord, ServiceRecord } from "../../../core/catalog/model/records.ts";
 import { idKey, idPrefixKey } from "../../../core/catalog/model/uuid.ts";
 import type { AgentConfig, DnsConfig } from "../../../core/config/config.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { formatIp, parseUnmappedIp } from "../../../core/go/ip.ts";
 import { finish } from "../../../core/limits/steps.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import { RaisedWarnings } from "../../support/raised-warnings.ts";
 
 const dnsDefaults: DnsConfig = {

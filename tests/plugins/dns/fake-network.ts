@@ -2,9 +2,10 @@
  * Datagrams and streams in memory. They record everything that is sent, and the test provides the
  * answers.
  */
+
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { Address, ByteStream, DatagramSocket, Datagrams, Packet, Streams } from "../../../core/ports/mod.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 
 export class FakeDatagrams implements Datagrams {
   readonly sent: { readonly from: number; readonly to: Address; readonly payload: Bytes }[] = [];

@@ -4,7 +4,7 @@ import dnsPacket from "dns-packet";
 import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import { MaxAgeCache } from "../../../core/agent/cache/fetched.ts";
 import type { ExecuteRequest } from "../../../core/api/prepared-queries.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 import { nodeRecord, serviceRecord } from "./fake-agent.ts";

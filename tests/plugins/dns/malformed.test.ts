@@ -4,8 +4,8 @@
  */
 
 import dnsPacket from "dns-packet";
-import { concat, fromHex, toHex, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
+import { concat, fromHex, toHex, utf8 } from "../../../core/values/bytes.ts";
 import { decodeUpstream } from "../../../plugins/dns/message.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { dnsHead, dnsPointerChains, dnsRecord, fromLatin1 } from "../../support/hostile-messages.ts";

@@ -18,10 +18,10 @@
 import dnsPacket from "dns-packet";
 import type { QueryExecutor } from "../../../core/api/prepared-queries.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { parseUnmappedIp } from "../../../core/go/ip.ts";
 import type { Logger, Metrics } from "../../../core/ports/telemetry.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import type { ZoneExtension } from "../../../plugins/dns/extension.ts";
 import { Lookup } from "../../../plugins/dns/lookup.ts";
 import type { MaybePromise } from "../../../plugins/dns/maybe-promise.ts";

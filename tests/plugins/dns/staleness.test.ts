@@ -3,7 +3,7 @@ import { unknownTokenError } from "../../../core/acl/denial.ts";
 import { MaxAgeCache } from "../../../core/agent/cache/fetched.ts";
 import type { SharedRead } from "../../../core/api/store.ts";
 import type { QueryKind } from "../../../core/catalog/model/queries.ts";
-import { AgentError } from "../../../core/types/errors.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { benchWith, encodeQuery, runBlock, shortAnswer } from "./script.ts";
 

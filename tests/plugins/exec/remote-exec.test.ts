@@ -2,7 +2,7 @@ import type { UserEvent } from "../../../core/api/events.ts";
 import type { StoreApi } from "../../../core/api/store.ts";
 import type { Command, KvOp } from "../../../core/catalog/model/commands.ts";
 import type { Logger, ProcessExit, ProcessRunner, StreamingCommand } from "../../../core/ports/mod.ts";
-import { text, utf8 } from "../../../core/types/bytes.ts";
+import { text, utf8 } from "../../../core/values/bytes.ts";
 import { RemoteExec } from "../../../plugins/exec/remote-exec.ts";
 import { FakeHost } from "../../support/fake-host.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -10,7 +10,7 @@ import { decode, encode } from "../../../core/codec/msgpack.ts";
 import { healthQueryForSubscription } from "../../../core/endpoints/subscribe.ts";
 import { decodeCheckServiceNode, encodeCheckServiceNode } from "../../../core/endpoints/wire/records.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { messagesOf, statusCodes } from "../../../plugins/grpc/grpc.ts";
 import { eventDescriptor, serviceHealthDescriptor, subscribeRequest } from "../../../plugins/grpc/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../plugins/grpc/protobuf.ts";

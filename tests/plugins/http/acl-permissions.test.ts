@@ -4,7 +4,7 @@ import type { AgentHandle } from "../../../adapters/compose/embed.ts";
 import { override, tokens } from "../../../adapters/compose/tokens.ts";
 import type { HttpServeOptions } from "../../../core/ports/http.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { readRows, type Send, Subject, sendWith, tableConfig } from "../../support/permission-table.ts";

@@ -25,10 +25,10 @@ import type { Command, CommandResult } from "../../../core/catalog/model/command
 import type { QueryKind, QueryOf, QueryResults } from "../../../core/catalog/model/queries.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
+import { AgentError, noPathToDatacenter } from "../../../core/errors/errors.ts";
 import { RefusalLog } from "../../../core/limits/refusal-log.ts";
 import { createHooks } from "../../../core/plugin/hooks.ts";
 import type { Logger, LogLevel, LogMonitor, Metrics } from "../../../core/ports/telemetry.ts";
-import { AgentError, noPathToDatacenter } from "../../../core/types/errors.ts";
 import { Warnings } from "../../../core/warnings/warnings.ts";
 import { aclRoutes } from "../../../plugins/acl/routes/routes.ts";
 import { type ConnectApi, connectRoutes } from "../../../plugins/connect/plugin.ts";

@@ -5,7 +5,7 @@
 
 import { parseJson } from "../../../core/go/json.ts";
 import { indentJson, jsonString } from "../../../core/go/json-write.ts";
-import { text } from "../../../core/types/bytes.ts";
+import { text } from "../../../core/values/bytes.ts";
 import { parseQueryString } from "../../../plugins/http/query-string.ts";
 import { parseTarget } from "../../../plugins/http/target.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -9,7 +9,7 @@ import {
   jsonString,
 } from "../../../core/go/json-write.ts";
 import { finish } from "../../../core/limits/steps.ts";
-import { concat, text } from "../../../core/types/bytes.ts";
+import { concat, text } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const write = (item: string): string => `{"Name":${jsonString(item)},"Tags":["a",[]],"Meta":{}}`;

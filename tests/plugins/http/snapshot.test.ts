@@ -8,7 +8,7 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { compression } from "../../../adapters/node-api/compression.ts";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { readArchive, writeArchive } from "../../../core/archive/format.ts";
-import { type Bytes, concat, text, utf8 } from "../../../core/types/bytes.ts";
+import { type Bytes, concat, text, utf8 } from "../../../core/values/bytes.ts";
 import { verifySnapshot } from "../../../plugins/cli/commands/snapshot.ts";
 import type { CliContext } from "../../../plugins/cli/context.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
 import { createRuntime } from "../../../adapters/node/runtime.ts";
 import { utf8 } from "../../../core/plugin/mod.ts";
-import { piecesOf, readWhole } from "../../../core/types/bytes.ts";
+import { piecesOf, readWhole } from "../../../core/values/bytes.ts";
 import { s3Target } from "../../../plugins/snapshot-schedule/s3.ts";
 import { describeError } from "../../../plugins/snapshot-schedule/s3-errors.ts";
 import { parseSettings, type Settings } from "../../../plugins/snapshot-schedule/settings.ts";

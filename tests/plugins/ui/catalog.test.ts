@@ -1,7 +1,7 @@
 /** The web UI's reasoning about health, without a browser. */
 
 import { finish } from "../../../core/limits/steps.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { parseList } from "../../../plugins/ui/page/base/json-list.ts";
 import { buildCatalog, type Check, compareVersions, type NodeRecord } from "../../../plugins/ui/page/catalog/model.ts";
 import { closestMatch, matcher } from "../../../plugins/ui/page/catalog/search.ts";

@@ -1,6 +1,6 @@
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import { encodeQuery, escapePath } from "../../../core/go/url.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import { parseWatchDefinition, type WatchHandler } from "../../../plugins/watches/definition.ts";
 import { readCases } from "../../core/config/cases.ts";
 import { configHost } from "../../core/config/host.ts";

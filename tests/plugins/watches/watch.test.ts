@@ -1,5 +1,5 @@
-import { utf8 } from "../../../core/types/bytes.ts";
-import { messageOf } from "../../../core/types/errors.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { WatchParameters } from "../../../plugins/watches/parameters.ts";
 import { watchQuery } from "../../../plugins/watches/query.ts";
 import { type WatchResponse, watchUpdates } from "../../../plugins/watches/watch.ts";

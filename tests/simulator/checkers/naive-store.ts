@@ -6,8 +6,8 @@
 import type { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, KvOp, TxnOp } from "../../../core/catalog/model/commands.ts";
 import type { KvRecord, LockDelay } from "../../../core/catalog/model/records.ts";
-import { text } from "../../../core/types/bytes.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
+import { text } from "../../../core/values/bytes.ts";
 import { check } from "./violation.ts";
 
 interface Row {

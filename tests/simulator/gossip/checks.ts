@@ -1,6 +1,6 @@
 import type { SerfInput } from "../../../core/serf/inputs.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import type { GossipHost, Observation } from "./host.ts";
 
 /** Runs before and after each step of each member. Throws a Violation. */

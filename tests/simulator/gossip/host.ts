@@ -6,8 +6,8 @@ import { lanDefaults, type SwimConfig } from "../../../core/swim/config.ts";
 import type { SwimDelegate } from "../../../core/swim/delegate.ts";
 import type { PushNodeState } from "../../../core/swim/messages.ts";
 import { type GossipMachine, type SwimInput, SwimMachine } from "../../../core/swim/swim.ts";
-import { type Bytes, emptyBytes, text } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { type Bytes, emptyBytes, text } from "../../../core/values/bytes.ts";
 
 /**
  * The machine that a simulated member runs: SWIM alone, or Serf on top of it. Both are the

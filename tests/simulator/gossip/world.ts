@@ -25,8 +25,8 @@ import { openPacket, packPacket } from "../../../core/swim/packets.ts";
 import type { StreamPingOutcome } from "../../../core/swim/probe.ts";
 import { SharedMemberStates } from "../../../core/swim/roster.ts";
 import type { StreamRequest } from "../../../core/swim/swim.ts";
-import { type Bytes, emptyBytes, utf8 } from "../../../core/types/bytes.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { type Bytes, emptyBytes, utf8 } from "../../../core/values/bytes.ts";
 import { EventQueue } from "../event-queue.ts";
 import { type GossipChecks, noChecks } from "./checks.ts";
 import {

@@ -5,10 +5,10 @@
  */
 import type { Command, CommandResult, KvOp, TxnOp } from "../../../core/catalog/model/commands.ts";
 import type { KvRecord } from "../../../core/catalog/model/records.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { type Random, randomBelow, randomBetween } from "../../../core/ports/random.ts";
-import { emptyBytes, text, utf8 } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { LogIndex, Millis, NodeId } from "../../../core/types/ids.ts";
+import { emptyBytes, text, utf8 } from "../../../core/values/bytes.ts";
 import type { History, KeyInput, KeyOutput, TogetherInput, TogetherOutput } from "../checkers/history.ts";
 import type { Group } from "./group.ts";
 import type { Consistency, Request, Response } from "./requests.ts";

@@ -17,6 +17,7 @@ import type { Command, CommandResult } from "../../../core/catalog/model/command
 import type { KvRecord } from "../../../core/catalog/model/records.ts";
 import { decode, encode } from "../../../core/codec/cbor.ts";
 import type { AgentConfig } from "../../../core/config/config.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import { type Random, randomBetween } from "../../../core/ports/random.ts";
 import type { LogEntry, SnapshotMeta } from "../../../core/ports/storage.ts";
@@ -26,9 +27,8 @@ import { type Configuration, entryCommand, type RaftMessage } from "../../../cor
 import type { RaftMachine } from "../../../core/raft/raft.ts";
 import type { SnapshottableFsm } from "../../../core/raft/snapshot-transfer.ts";
 import type { AppliedProposal } from "../../../core/raft/waiters.ts";
-import type { Bytes } from "../../../core/types/bytes.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../core/types/ids.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
 import { check } from "../checkers/violation.ts";
 import type { GroupDisk, OpenDisk } from "./disk.ts";
 import type { Reply, Request, Response } from "./requests.ts";

@@ -10,11 +10,11 @@
 
 import type { Machine } from "../../../adapters/memory-network/machine.ts";
 import type { Catalog } from "../../../core/catalog/catalog.ts";
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
 import { type Random, randomBelow, randomBetween } from "../../../core/ports/random.ts";
 import type { Configuration, RaftMessage } from "../../../core/raft/messages.ts";
 import type { RaftMachine } from "../../../core/raft/raft.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
 import type { EpochMillis, Millis, NodeId, Term } from "../../../core/types/ids.ts";
 import { check } from "../checkers/violation.ts";
 import { GroupDisk } from "./disk.ts";

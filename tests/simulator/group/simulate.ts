@@ -16,9 +16,9 @@
  */
 
 import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
-import { text } from "../../../core/types/bytes.ts";
-import { AgentError, messageOf } from "../../../core/types/errors.ts";
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { text } from "../../../core/values/bytes.ts";
 import { History } from "../checkers/history.ts";
 import { Violation } from "../checkers/violation.ts";
 import { takeTurns } from "../turns.ts";

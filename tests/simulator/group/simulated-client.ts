@@ -1,6 +1,7 @@
 /** A client as workloads see it: promises over the callbacks of client.ts. */
+
+import { AgentError } from "../../../core/errors/errors.ts";
 import type { Random } from "../../../core/ports/random.ts";
-import { AgentError } from "../../../core/types/errors.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { type Client, type Entry, effectOf, entryOf, kvOp, type Outcome, type SessionOptions, sessionId } from "./client.ts";
 import type { Group } from "./group.ts";

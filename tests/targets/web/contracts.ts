@@ -6,7 +6,7 @@ import { openKeyValueStorage } from "../../../adapters/web/key-value-storage.ts"
 import { deletionsForKeys, type OpenKeyValueStore } from "../../../adapters/web/key-value-store.ts";
 import { createRuntime } from "../../../adapters/web/runtime.ts";
 import type { Capability } from "../../../core/ports/mod.ts";
-import { utf8 } from "../../../core/types/bytes.ts";
+import { utf8 } from "../../../core/values/bytes.ts";
 import { clockContract } from "../../contract/clock.ts";
 import { compressionContract } from "../../contract/compression.ts";
 import { cryptoContract } from "../../contract/crypto.ts";

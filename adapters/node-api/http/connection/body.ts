@@ -1,7 +1,7 @@
 import type { ByteAllowance } from "../../../../core/codec/byte-budget.ts";
-import { type Bytes, emptyBytes } from "../../../../core/types/bytes.ts";
-import { cancelledError } from "../../../../core/types/cancel.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
+import { cancelledError } from "../../../../core/errors/cancellation.ts";
+import { AgentError } from "../../../../core/errors/errors.ts";
+import { type Bytes, emptyBytes } from "../../../../core/values/bytes.ts";
 import { ChunkReader } from "./chunks.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
 import type { RequestHead } from "./head.ts";

@@ -1,5 +1,5 @@
-import type { Bytes } from "../../../../core/types/bytes.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
+import { AgentError } from "../../../../core/errors/errors.ts";
+import type { Bytes } from "../../../../core/values/bytes.ts";
 import { token } from "./grammar.ts";
 
 /** The maximum size of one body's chunk extensions and trailer. They are read and ignored. */

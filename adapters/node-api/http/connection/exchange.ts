@@ -5,12 +5,12 @@
  *          ──data─────► body.ts ──────────────────────────────┘
  */
 
+import { unlessCancelled } from "../../../../core/errors/cancellation.ts";
 import { isBodiless } from "../../../../core/go/http-status.ts";
 import type { DirectResponse } from "../../../../core/ports/http.ts";
 import type { Http2Headers, Http2ServerStream } from "../../../../core/ports/http2.ts";
-import { type Bytes, emptyBytes, utf8 } from "../../../../core/types/bytes.ts";
-import { unlessCancelled } from "../../../../core/types/cancel.ts";
 import type { Millis } from "../../../../core/types/ids.ts";
+import { type Bytes, emptyBytes, utf8 } from "../../../../core/values/bytes.ts";
 import { type BodyFlowControl, type Framing, RequestBody } from "./body.ts";
 import type { AdmittedClient } from "./clients.ts";
 import type { BodyStreamReader, FetchResponse } from "./fetch.ts";

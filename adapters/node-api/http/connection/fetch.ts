@@ -1,8 +1,8 @@
+import { AgentError } from "../../../../core/errors/errors.ts";
 import type { BodyStream, HttpServeOptions } from "../../../../core/ports/http.ts";
 import type { PeerCertificate } from "../../../../core/ports/streams.ts";
 import { abortWith } from "../../../../core/time/cancel-source.ts";
-import { type Bytes, concat, utf8 } from "../../../../core/types/bytes.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
+import { type Bytes, concat, utf8 } from "../../../../core/values/bytes.ts";
 import { trimmedSlice } from "./head.ts";
 import type { IncomingRequest } from "./request.ts";
 

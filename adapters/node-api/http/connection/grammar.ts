@@ -14,7 +14,7 @@
  */
 
 import { reasonOf } from "../../../../core/go/http-status.ts";
-import type { Bytes } from "../../../../core/types/bytes.ts";
+import type { Bytes } from "../../../../core/values/bytes.ts";
 import { type RequestHead, trimmedSlice } from "./head.ts";
 
 /** Why a request is rejected without being handled. The connection closes after this response. */

@@ -1,6 +1,6 @@
 import { type ByteAllowance, ByteReservation } from "../../../../core/codec/byte-budget.ts";
-import { type Bytes, emptyBytes } from "../../../../core/types/bytes.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
+import { AgentError } from "../../../../core/errors/errors.ts";
+import { type Bytes, emptyBytes } from "../../../../core/values/bytes.ts";
 
 const firstBytes = 1024;
 

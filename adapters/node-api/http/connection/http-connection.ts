@@ -1,11 +1,11 @@
 import type { Socket } from "node:net";
+import { AgentError } from "../../../../core/errors/errors.ts";
 import { bufferOverheadBytes, pausedSocketBytes } from "../../../../core/limits/connection-budget.ts";
 import type { SharedTurns } from "../../../../core/limits/turns.ts";
 import { cancelledResponse, type DirectRequest, type DirectResponse } from "../../../../core/ports/http.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
-import { type Bytes, emptyBytes, utf8 } from "../../../../core/types/bytes.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
 import type { Millis } from "../../../../core/types/ids.ts";
+import { type Bytes, emptyBytes, utf8 } from "../../../../core/values/bytes.ts";
 import type { BatchedSocket, SocketIoBatcher } from "../../../shared/batches.ts";
 import { type BodyFlowControl, RequestBody } from "./body.ts";
 import type { Client } from "./clients.ts";

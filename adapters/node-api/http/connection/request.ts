@@ -1,9 +1,9 @@
+import { AgentError } from "../../../../core/errors/errors.ts";
 import type { DirectRequest } from "../../../../core/ports/http.ts";
 import type { Address } from "../../../../core/ports/net.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
-import { type Bytes, emptyBytes } from "../../../../core/types/bytes.ts";
 import type { Cancel } from "../../../../core/types/cancel.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
+import { type Bytes, emptyBytes } from "../../../../core/values/bytes.ts";
 import { bodyTooLargeError, type RequestBody } from "./body.ts";
 import type { Client } from "./clients.ts";
 import { headerIn, type RequestHead, trimmedSlice } from "./head.ts";

@@ -1,7 +1,7 @@
+import { assert } from "../../../../core/errors/errors.ts";
 import { isBodiless, reasonOf } from "../../../../core/go/http-status.ts";
 import type { DirectResponse } from "../../../../core/ports/http.ts";
-import type { Bytes } from "../../../../core/types/bytes.ts";
-import { assert } from "../../../../core/types/errors.ts";
+import type { Bytes } from "../../../../core/values/bytes.ts";
 
 /**
  * Up to this size, head and body are copied into one piece, because one write costs less than two.

@@ -9,9 +9,9 @@
 import { validateCommand } from "../../../catalog/model/validate-command.ts";
 import { tryDecodeZeroCopy } from "../../../codec/cbor.ts";
 import { crc32 } from "../../../codec/checksums.ts";
+import { messageOf } from "../../../errors/errors.ts";
 import type { LogEntry } from "../../../ports/storage.ts";
-import { utf8 } from "../../../types/bytes.ts";
-import { messageOf } from "../../../types/errors.ts";
+import { utf8 } from "../../../values/bytes.ts";
 
 /**
  * The index and a checksum, such as "412-9f3a61c0". Because of the checksum, an ID matches no entry

@@ -3,9 +3,9 @@
  * program would take the other's folder `raft` for an empty one, and begin an empty cluster.
  */
 import { consulPeersInfoPhrase, consulStartBlockerFile } from "../../../config/migration.ts";
+import { AgentError } from "../../../errors/errors.ts";
 import type { FileStore } from "../../../ports/mod.ts";
-import { text, utf8 } from "../../../types/bytes.ts";
-import { AgentError } from "../../../types/errors.ts";
+import { text, utf8 } from "../../../values/bytes.ts";
 import { peersInfoFileName } from "./recovery.ts";
 
 const consulLog = "raft/raft.db";

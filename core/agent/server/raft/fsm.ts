@@ -18,8 +18,8 @@ import type { LogEntry } from "../../../ports/storage.ts";
 import { entryCommand } from "../../../raft/messages.ts";
 import { Assembler } from "../../../raft/pieces.ts";
 import type { SnapshottableFsm } from "../../../raft/snapshot-transfer.ts";
-import type { Bytes } from "../../../types/bytes.ts";
 import type { LogIndex } from "../../../types/ids.ts";
+import type { Bytes } from "../../../values/bytes.ts";
 import { entryIdOf, failedEntryError } from "./failed-entry.ts";
 import type { RequestAndApplyMetrics } from "./store-metrics.ts";
 

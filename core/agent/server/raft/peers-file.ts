@@ -10,12 +10,13 @@
  * accepted if the last configuration knows servers with these addresses, because their IDs are then
  * known.
  */
+
+import { AgentError } from "../../../errors/errors.ts";
 import { JsonError, parseLiteralJsonBody } from "../../../go/json.ts";
 import { bool, type DecodedFields, decodeAs, slice, struct } from "../../../go/json-decode.ts";
 import type { Configuration, RaftServer } from "../../../raft/messages.ts";
 import { validateRaftConfiguration } from "../../../raft/recovery.ts";
-import type { Bytes } from "../../../types/bytes.ts";
-import { AgentError } from "../../../types/errors.ts";
+import type { Bytes } from "../../../values/bytes.ts";
 
 /** The longest file that can be a list of servers. */
 const fileBytesMax = 1024 * 1024;

@@ -15,6 +15,7 @@
 import type { Command, CommandResult } from "../../../catalog/model/commands.ts";
 import type { AgentConfig } from "../../../config/config.ts";
 import { termAfterUndo, undoneMoveBackPath } from "../../../config/migration.ts";
+import { AgentError, noLeader, rejected } from "../../../errors/errors.ts";
 import { Turns } from "../../../limits/turns.ts";
 import type { Peers } from "../../../peers/peers.ts";
 import type { Logger, Runtime, Storage } from "../../../ports/mod.ts";
@@ -34,9 +35,8 @@ import type { StoredState } from "../../../raft/recovery.ts";
 import { entryOverheadBytes, type SmallDisk } from "../../../raft/snapshots.ts";
 import type { RaftStatus } from "../../../raft/status.ts";
 import { decodeMessage, encodeMessage } from "../../../raft/wire.ts";
-import { type Bytes, text } from "../../../types/bytes.ts";
-import { AgentError, noLeader, rejected } from "../../../types/errors.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
+import { type Bytes, text } from "../../../values/bytes.ts";
 import type { WarningSink } from "../../../warnings/warnings.ts";
 import type { NodeIdentityGuard } from "../../leader/identities.ts";
 import { ElectionGuard, type ElectionGuardOptions } from "./election-guard.ts";

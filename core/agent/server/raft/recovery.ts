@@ -9,6 +9,8 @@
  * The record is written in one piece, and the file is removed only afterwards. Reading the file a
  * second time gives the same record. core/raft/recovery.ts applies the record to the log.
  */
+
+import { AgentError, hasErrorCode, messageOf } from "../../../errors/errors.ts";
 import type { FileStore, Logger } from "../../../ports/mod.ts";
 import {
   decodeRecoveryRecord,
@@ -20,8 +22,7 @@ import {
   recoveryTerm,
   type StoredState,
 } from "../../../raft/recovery.ts";
-import { text, utf8 } from "../../../types/bytes.ts";
-import { AgentError, hasErrorCode, messageOf } from "../../../types/errors.ts";
+import { text, utf8 } from "../../../values/bytes.ts";
 import { parsePeers } from "./peers-file.ts";
 
 export const peersFileName = "raft/peers.json";

@@ -9,8 +9,8 @@ import type { CheckServiceNode } from "../../../catalog/model/records.ts";
 import { caseInsensitiveKey } from "../../../catalog/tables/table.ts";
 import type { CloseReason, ServiceInstanceIdentity } from "../../../endpoints/subscribe.ts";
 import { CancelSource } from "../../../time/cancel-source.ts";
-import { type Bytes, equalBytes } from "../../../types/bytes.ts";
 import type { LogIndex } from "../../../types/ids.ts";
+import { type Bytes, equalBytes } from "../../../values/bytes.ts";
 
 /** Closes the subscriptions of a feed whose index may have decreased. Clients then reset theirs. */
 export const stateReplacedReason: CloseReason = "replaced";

@@ -20,10 +20,10 @@ import {
   subscribeMethod,
 } from "../../../endpoints/subscribe.ts";
 import { decodeQueryOptions, requestDatacenter } from "../../../endpoints/wire/query-options.ts";
+import { AgentError, rejected } from "../../../errors/errors.ts";
 import { type Steps, visitAll } from "../../../limits/steps.ts";
 import type { RpcCall } from "../../../rpc/server.ts";
 import type { Cancel } from "../../../types/cancel.ts";
-import { AgentError, rejected } from "../../../types/errors.ts";
 import type { LogIndex } from "../../../types/ids.ts";
 import { mayReadAllRows, requiredPermissions } from "../../acl/queries.ts";
 import { highestIndexOf, type InstanceChange } from "./feed.ts";

@@ -1,8 +1,9 @@
 /** Sends one client the events of a feed, as fast as it reads them. */
 import type { CloseReason } from "../../../endpoints/subscribe.ts";
+import { unlessCancelled } from "../../../errors/cancellation.ts";
 import type { SharedTurns } from "../../../limits/turns.ts";
 import { CancelSource } from "../../../time/cancel-source.ts";
-import { type Cancel, unlessCancelled } from "../../../types/cancel.ts";
+import type { Cancel } from "../../../types/cancel.ts";
 import type { LogIndex } from "../../../types/ids.ts";
 import { highestIndexOf, type InstanceChange, type ServiceHealthFeed, serviceInstanceKey, type Update } from "./feed.ts";
 

@@ -8,7 +8,7 @@ import { SocketIoBatcher } from "../../../../adapters/shared/batches.ts";
 import { unlimitedAccount } from "../../../../core/limits/connection-budget.ts";
 import { SharedTurns } from "../../../../core/limits/turns.ts";
 import { turnMax } from "../../../../core/limits/work-limits.ts";
-import { utf8 } from "../../../../core/types/bytes.ts";
+import { utf8 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
 const client = { address: { host: "", port: 0 }, account: unlimitedAccount };

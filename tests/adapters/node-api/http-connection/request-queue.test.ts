@@ -10,7 +10,7 @@ import { unlimitedAccount } from "../../../../core/limits/connection-budget.ts";
 import { SharedTurns } from "../../../../core/limits/turns.ts";
 import type { Http2ServerStream } from "../../../../core/ports/http2.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
-import { emptyBytes } from "../../../../core/types/bytes.ts";
+import { emptyBytes } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
 const bodyBytesMax = 2000;

@@ -1,6 +1,6 @@
 import { encodeResponse } from "../../../../adapters/node-api/http/connection/response.ts";
 import type { DirectResponse } from "../../../../core/ports/http.ts";
-import { text, utf8 } from "../../../../core/types/bytes.ts";
+import { text, utf8 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
 const plain = { head: false, close: false, isOld: false };

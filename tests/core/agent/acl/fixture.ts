@@ -22,7 +22,7 @@ import type { CheckFields, ServiceFields } from "../../../../core/catalog/model/
 import type { AclConfig } from "../../../../core/config/acl.ts";
 import { CacheBudget } from "../../../../core/limits/cache-budget.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
-import { utf8 } from "../../../../core/types/bytes.ts";
+import { utf8 } from "../../../../core/values/bytes.ts";
 import { hcl } from "../../../support/acl.ts";
 import { linksTo, putPolicy, putToken } from "../../../support/acl-records.ts";
 import { noLag } from "../../../support/current-server.ts";

@@ -5,6 +5,7 @@ import { withDefaultAndRecoveryTokens } from "../../../../core/agent/acl/acl.ts"
 import { CallerFactory } from "../../../../core/agent/acl/callers.ts";
 import { serverResolver } from "../../../../core/agent/acl/secondary-resolver.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
+import { noLeader } from "../../../../core/errors/errors.ts";
 import {
   aclIdentityCharacterCost,
   singleTurnAclRulesLengthMax,
@@ -12,7 +13,6 @@ import {
 } from "../../../../core/limits/work-limits.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
-import { noLeader } from "../../../../core/types/errors.ts";
 import { grantsWith } from "../../../support/acl-grants.ts";
 import { linksTo, putPolicy, putRole, putToken, tokenOf } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";

@@ -3,8 +3,8 @@ import type { Command, TxnOp } from "../../../../core/catalog/model/commands.ts"
 import type { Query } from "../../../../core/catalog/model/queries.ts";
 import { removalsMax } from "../../../../core/catalog/tables/removal-log.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
+import { messageOf } from "../../../../core/errors/errors.ts";
 import { singleTurnAclRulesLengthMax } from "../../../../core/limits/work-limits.ts";
-import { messageOf } from "../../../../core/types/errors.ts";
 import { putPolicy } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields, registration, serviceFields } from "../../../support/registration.ts";

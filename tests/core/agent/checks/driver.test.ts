@@ -1,9 +1,9 @@
 import type { LocalService } from "../../../../core/api/local.ts";
 import type { NodeInfo } from "../../../../core/catalog/model/records.ts";
 import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
+import { AgentError } from "../../../../core/errors/errors.ts";
 import type { ProcessResult } from "../../../../core/ports/mod.ts";
-import { utf8 } from "../../../../core/types/bytes.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
+import { utf8 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { memoryAlarms } from "../../../support/memory-alarms.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";

@@ -1,6 +1,6 @@
 import { Http2Connection } from "../../../../core/agent/checks/http2.ts";
 import type { ByteStream } from "../../../../core/ports/streams.ts";
-import { emptyBytes } from "../../../../core/types/bytes.ts";
+import { emptyBytes } from "../../../../core/values/bytes.ts";
 import { countCopiedBytes, sourceInPieces } from "../../../support/copies.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fromLatin1 } from "../../../support/hostile-messages.ts";

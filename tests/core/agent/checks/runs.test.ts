@@ -2,10 +2,10 @@
 import { serviceQuery } from "../../../../adapters/node-api/processes/service-query.ts";
 import { decodeHeaders, encodeHeaders } from "../../../../core/codec/hpack.ts";
 import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
+import { AgentError } from "../../../../core/errors/errors.ts";
 import type { ProcessResult } from "../../../../core/ports/mod.ts";
-import { type Bytes, concat, fromHex, toHex, utf8 } from "../../../../core/types/bytes.ts";
 import type { Cancel } from "../../../../core/types/cancel.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
+import { type Bytes, concat, fromHex, toHex, utf8 } from "../../../../core/values/bytes.ts";
 import { FakeStream } from "../../../plugins/dns/fake-network.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle } from "../../../support/virtual-clock.ts";

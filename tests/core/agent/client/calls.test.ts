@@ -1,10 +1,10 @@
 import { ServerCalls } from "../../../../core/agent/client/calls.ts";
 import type { KnownServer, ServerList } from "../../../../core/agent/client/server-list.ts";
+import { AgentError } from "../../../../core/errors/errors.ts";
 import { retryElsewhereMessage, retryLaterMessage } from "../../../../core/limits/request-limit-errors.ts";
 import { ResponseBudget } from "../../../../core/limits/response-budget.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
 import { errorFromText, type RpcClient } from "../../../../core/rpc/client.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
 import type { Millis } from "../../../../core/types/ids.ts";
 import { noServerMonitor, noSilenceDetector } from "../../../support/current-server.ts";
 import { assert, describe, it } from "../../../support/harness.ts";

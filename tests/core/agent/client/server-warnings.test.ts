@@ -1,5 +1,5 @@
 import { ServerWarnings } from "../../../../core/agent/client/server-warnings.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
+import { AgentError } from "../../../../core/errors/errors.ts";
 import { noWarnings } from "../../../../core/warnings/warnings.ts";
 import { assert, it } from "../../../support/harness.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";

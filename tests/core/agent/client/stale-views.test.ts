@@ -3,7 +3,7 @@ import { StaleViews } from "../../../../core/agent/client/stale-views.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { TokenWithRolesAndPolicies } from "../../../../core/catalog/model/acl-records.ts";
 import type { AgentConfig } from "../../../../core/config/config.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
+import { AgentError } from "../../../../core/errors/errors.ts";
 import { grantsWith } from "../../../support/acl-grants.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";

@@ -3,7 +3,7 @@ import type { Query, QueryResults } from "../../../../core/catalog/model/queries
 import type { ServiceFields } from "../../../../core/catalog/model/records.ts";
 import { datacentersCall } from "../../../../core/endpoints/catalog.ts";
 import { leaderCall, peersCall } from "../../../../core/endpoints/status.ts";
-import { utf8 } from "../../../../core/types/bytes.ts";
+import { utf8 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { withoutSince } from "../../../support/without-since.ts";
 import { clientOf, type ServedCatalog, servedCatalog, startServer } from "../../endpoints/rpc-pair.ts";

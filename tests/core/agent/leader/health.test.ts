@@ -16,9 +16,9 @@ import {
   encodeClusterHealth,
 } from "../../../../core/endpoints/autopilot.ts";
 import { type RaftStats, raftStatsCall, statusHandlers } from "../../../../core/endpoints/status.ts";
+import { AgentError } from "../../../../core/errors/errors.ts";
 import type { RpcCall } from "../../../../core/rpc/server.ts";
-import { fromHex, toHex } from "../../../../core/types/bytes.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
+import { fromHex, toHex } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";
 import { silent } from "../../../support/raft-driver.ts";

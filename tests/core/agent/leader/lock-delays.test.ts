@@ -2,8 +2,8 @@
 import { LockDelayTimers } from "../../../../core/agent/leader/lock-delays.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";
-import { emptyBytes } from "../../../../core/types/bytes.ts";
-import { noLeader } from "../../../../core/types/errors.ts";
+import { noLeader } from "../../../../core/errors/errors.ts";
+import { emptyBytes } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { memoryAlarms } from "../../../support/memory-alarms.ts";
 import { silent } from "../../../support/raft-driver.ts";

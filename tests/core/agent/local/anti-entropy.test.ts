@@ -4,8 +4,8 @@ import type { Command, CommandResult } from "../../../../core/catalog/model/comm
 import type { Query } from "../../../../core/catalog/model/queries.ts";
 import type { CheckRecord, NodeRecord, ServiceRecord } from "../../../../core/catalog/model/records.ts";
 import { requireValidCommand } from "../../../../core/catalog/model/validate-command.ts";
+import { AgentError } from "../../../../core/errors/errors.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
 import { noWarnings } from "../../../../core/warnings/warnings.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields as check, serviceFields as service } from "../../../support/registration.ts";

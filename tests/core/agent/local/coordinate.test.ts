@@ -3,8 +3,8 @@
 import { createRandom, seedOf } from "../../../../adapters/shared/crypto/random.ts";
 import { CoordinateSender } from "../../../../core/agent/local/coordinate.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
+import { AgentError } from "../../../../core/errors/errors.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
 import { noWarnings } from "../../../../core/warnings/warnings.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";

@@ -13,10 +13,10 @@ import type { Command, CommandResult, RegisterCommand } from "../../../../core/c
 import type { AgentConfig } from "../../../../core/config/config.ts";
 import { checkDefinition, serviceDefinition } from "../../../../core/config/definitions/defaults.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../../../core/config/definitions/definitions.ts";
+import { AgentError } from "../../../../core/errors/errors.ts";
 import { createHooks } from "../../../../core/plugin/hooks.ts";
 import { type Logger, noMetrics } from "../../../../core/ports/telemetry.ts";
-import { type Bytes, text, utf8 } from "../../../../core/types/bytes.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
+import { type Bytes, text, utf8 } from "../../../../core/values/bytes.ts";
 import { RaisedWarnings } from "../../../support/raised-warnings.ts";
 import { registration } from "../../../support/registration.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { createCrypto } from "../../../../adapters/node-api/crypto.ts";
 import { createLocalPersistence, type LocalPersistenceOptions } from "../../../../core/agent/local/persisted.ts";
-import { text, utf8 } from "../../../../core/types/bytes.ts";
+import { text, utf8 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 

@@ -14,10 +14,10 @@ import { serviceMaintenanceId } from "../../../../core/catalog/model/check-ids.t
 import type { AgentConfig } from "../../../../core/config/config.ts";
 import { checkDefinition, serviceDefinition } from "../../../../core/config/definitions/defaults.ts";
 import { sidecarName } from "../../../../core/config/definitions/sidecar.ts";
+import { hasErrorCode } from "../../../../core/errors/errors.ts";
 import { createHooks } from "../../../../core/plugin/hooks.ts";
 import { type Random, randomBelow } from "../../../../core/ports/random.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
-import { hasErrorCode } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { repetitions } from "../../../support/repetitions.ts";

@@ -1,7 +1,7 @@
 import { MemoryFileStore } from "../../../../adapters/shared/storage/memory.ts";
 import { openKeyrings } from "../../../../core/agent/members/keyring-files.ts";
-import { text, toBase64, utf8 } from "../../../../core/types/bytes.ts";
-import { messageOf } from "../../../../core/types/errors.ts";
+import { messageOf } from "../../../../core/errors/errors.ts";
+import { text, toBase64, utf8 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";
 import { recordingLogger } from "../../endpoints/rpc-pair.ts";

@@ -16,10 +16,10 @@ import {
   encodeKeyringResponses,
   keyringHandlers,
 } from "../../../../core/endpoints/keyring.ts";
+import { AgentError, messageOf } from "../../../../core/errors/errors.ts";
 import { createPool, type Pool } from "../../../../core/serf/pool.ts";
 import { Keyring } from "../../../../core/swim/keyring.ts";
-import { toBase64 } from "../../../../core/types/bytes.ts";
-import { AgentError, messageOf } from "../../../../core/types/errors.ts";
+import { toBase64 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";
 import { VirtualWorld } from "../../../support/virtual.ts";

@@ -1,7 +1,7 @@
 import { QueryCache, type QueryCacheOptions } from "../../../../core/agent/server/blocking-queries.ts";
 import type { SharedRead } from "../../../../core/api/store.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
-import { utf8 } from "../../../../core/types/bytes.ts";
+import { utf8 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 

@@ -1,7 +1,7 @@
 import { heldMax, LeaderForwarder } from "../../../../core/agent/server/forward.ts";
 import type { AgentConfig } from "../../../../core/config/config.ts";
+import { AgentError } from "../../../../core/errors/errors.ts";
 import { retryLaterMessage } from "../../../../core/limits/request-limit-errors.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 

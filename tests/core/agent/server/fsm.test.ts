@@ -5,7 +5,7 @@ import type { Command } from "../../../../core/catalog/model/commands.ts";
 import { encode } from "../../../../core/codec/cbor.ts";
 import { entryCommand, entryPiece } from "../../../../core/raft/messages.ts";
 import { splitIntoPieces } from "../../../../core/raft/pieces.ts";
-import { concat, toHex } from "../../../../core/types/bytes.ts";
+import { concat, toHex } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 

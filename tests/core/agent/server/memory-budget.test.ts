@@ -6,7 +6,7 @@ import type { Command, TxnKvVerb, TxnOp } from "../../../../core/catalog/model/c
 import { CacheBudget } from "../../../../core/limits/cache-budget.ts";
 import { LruCache } from "../../../../core/limits/lru-cache.ts";
 import { type Logger, noMetrics } from "../../../../core/ports/mod.ts";
-import { utf8 } from "../../../../core/types/bytes.ts";
+import { utf8 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields, registration, serviceFields } from "../../../support/registration.ts";
 import { putDefaults, putIntention, putQuery } from "../../../support/routing-records.ts";

@@ -12,7 +12,7 @@ import type { RaftMessage } from "../../../../core/raft/messages.ts";
 import { commandBytesMax, unsplitBytesMax } from "../../../../core/raft/pieces.ts";
 import { decodeMessage, encodeMessage } from "../../../../core/raft/wire.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
-import { emptyBytes, equalBytes, utf8 } from "../../../../core/types/bytes.ts";
+import { emptyBytes, equalBytes, utf8 } from "../../../../core/values/bytes.ts";
 import { dataFormat } from "../../../../core/version.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";

@@ -8,6 +8,7 @@ import {
   recoveredFileName,
   recoverRaftConfiguration,
 } from "../../../../core/agent/server/raft/recovery.ts";
+import { AgentError, messageOf } from "../../../../core/errors/errors.ts";
 import type { FileStore, Logger } from "../../../../core/ports/mod.ts";
 import { loadRaft } from "../../../../core/raft/driver.ts";
 import { encodeConfiguration } from "../../../../core/raft/membership.ts";
@@ -20,8 +21,7 @@ import {
   recoveryTermStep,
   type StoredState,
 } from "../../../../core/raft/recovery.ts";
-import { utf8 } from "../../../../core/types/bytes.ts";
-import { AgentError, messageOf } from "../../../../core/types/errors.ts";
+import { utf8 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";
 import { constantRandom } from "../../../support/virtual-clock.ts";

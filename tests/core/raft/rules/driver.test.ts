@@ -1,11 +1,11 @@
 /** One RaftDriver, "a", for which the test plays the servers b and c. */
 import { MemoryRaftStore, MemorySnapshotStore } from "../../../../adapters/shared/storage/memory.ts";
 import { createMetrics } from "../../../../adapters/shared/telemetry/metrics.ts";
+import { AgentError } from "../../../../core/errors/errors.ts";
 import type { RaftWrite } from "../../../../core/ports/storage.ts";
 import { loadRaft, type RaftDriverOptions } from "../../../../core/raft/driver.ts";
 import type { RaftLimits, RaftMessage } from "../../../../core/raft/messages.ts";
-import { type Bytes, text, utf8 } from "../../../../core/types/bytes.ts";
-import { AgentError } from "../../../../core/types/errors.ts";
+import { type Bytes, text, utf8 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { openSingle } from "../../../support/raft-driver.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";

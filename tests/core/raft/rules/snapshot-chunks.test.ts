@@ -3,7 +3,7 @@ import { MemorySnapshotStore } from "../../../../adapters/shared/storage/memory.
 import type { RaftInput, RaftMessage, SnapshotChunk, SnapshotChunkReply } from "../../../../core/raft/messages.ts";
 import type { RaftMachine } from "../../../../core/raft/raft.ts";
 import { SnapshotTransfer, type SnapshotTransferOptions } from "../../../../core/raft/snapshot-transfer.ts";
-import { text, utf8 } from "../../../../core/types/bytes.ts";
+import { text, utf8 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";

@@ -10,8 +10,8 @@ import { createRuntime as createBunRuntime } from "../../../../adapters/bun/runt
 import { createRuntime as createDenoRuntime } from "../../../../adapters/deno/runtime.ts";
 import { createRuntime as createNodeRuntime } from "../../../../adapters/node/runtime.ts";
 import type { Address, Clock, Host, HttpClient, HttpClientRequest, TlsOptions } from "../../../../core/ports/mod.ts";
-import { utf8 } from "../../../../core/types/bytes.ts";
 import type { StringMap } from "../../../../core/types/json.ts";
+import { utf8 } from "../../../../core/values/bytes.ts";
 import { openJoinAddressSource } from "../../../../plugins/auto-join/source.ts";
 import { assert, it } from "../../../support/harness.ts";
 

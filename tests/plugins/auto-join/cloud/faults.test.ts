@@ -1,5 +1,5 @@
 /** Clouds that throttle, refuse, break and lie. */
-import { utf8 } from "../../../../core/types/bytes.ts";
+import { utf8 } from "../../../../core/values/bytes.ts";
 import { parseXml } from "../../../../plugins/auto-join/cloud/xml.ts";
 import { fetchJson, fetchText } from "../../../../plugins/auto-join/request.ts";
 import { assert, describe, it } from "../../../support/harness.ts";

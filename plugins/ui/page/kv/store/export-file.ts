@@ -1,5 +1,5 @@
 /** The file format of `consul kv export` and `consul kv import`. */
-import { fromBase64, toBase64 } from "../../../../../core/types/bytes.ts";
+import { fromBase64, toBase64 } from "../../../../../core/values/bytes.ts";
 import { parseWithExactFlags, stringifyWithExactFlags } from "../../../../../core/values/kv-flags.ts";
 import type { Pair } from "./pairs.ts";
 

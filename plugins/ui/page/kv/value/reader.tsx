@@ -1,5 +1,5 @@
 import { useMemo } from "preact/hooks";
-import { toHex } from "../../../../../core/types/bytes.ts";
+import { toHex } from "../../../../../core/values/bytes.ts";
 import { type Command, useCommands } from "../../base/commands.ts";
 import { download } from "../../base/download.ts";
 import { shellQuote } from "../../base/messages.ts";

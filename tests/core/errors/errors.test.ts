@@ -1,6 +1,6 @@
+import { brandClass } from "../../../core/errors/brand.ts";
+import { AgentError, hasErrorCode, messageOf } from "../../../core/errors/errors.ts";
 import { JsonError } from "../../../core/go/json.ts";
-import { brandClass } from "../../../core/types/brand.ts";
-import { AgentError, hasErrorCode, messageOf } from "../../../core/types/errors.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("messageOf", () => {

@@ -1,5 +1,5 @@
 /** Bytes, and the operations on them that are needed everywhere. */
-import { AgentError } from "./errors.ts";
+import { AgentError } from "../errors/errors.ts";
 
 /** Binary data. It may be a view of a larger buffer, so do not change bytes that you were given. */
 export type Bytes = Uint8Array;

@@ -1,4 +1,4 @@
-import { compareBytes, exceedsUtf8Length, fromBase64, fromHex, toBase64, toHex } from "../../../core/types/bytes.ts";
+import { compareBytes, exceedsUtf8Length, fromBase64, fromHex, toBase64, toHex } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 
