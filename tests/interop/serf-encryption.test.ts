@@ -32,7 +32,8 @@ if (skip !== false) console.log(`SKIPPED: ${skip}`);
 
 const crypto = createCrypto();
 const keyOf = (encoded: string): Bytes => (fromBase64(encoded) as { bytes: Bytes }).bytes;
-const [old, fresh] = ["tbLJg26ZJyJ9pK3qhc9jig==", "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="] as const;
+const old = "tbLJg26ZJyJ9pK3qhc9jig==";
+const fresh = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 
 interface Theirs extends Peer {
   readonly host: string;

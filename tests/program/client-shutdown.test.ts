@@ -242,7 +242,8 @@ describe("the graceful shutdown of the client", () => {
 
   it("SIGTERM leaves the registration of a successor with the same address and port", async () => {
     const source = `await plain.createClient(options).register({ name, address: "10.0.0.1", port: 80 });`;
-    const [first] = [start(source, "successor"), start(source, "successor")];
+    const first = start(source, "successor");
+    start(source, "successor");
     await first.listed(2);
     first.kill();
     assert.deepEqual(await first.ended(), [143]);
@@ -315,7 +316,8 @@ describe("the graceful shutdown of the client", () => {
       const program = start(`import cluster from "node:cluster";
       if (cluster.isWorker) await createClient().register(listen(), { name });
       else {
-        const [first] = [cluster.fork(), cluster.fork()];
+        const first = cluster.fork();
+        cluster.fork();
         await untilKey("stop");
         first.disconnect().on("exit", (code) => console.log("exit", code));
       }`);

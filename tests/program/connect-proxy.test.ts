@@ -29,7 +29,10 @@ async function send(port: number, content: Uint8Array = utf8("hello")): Promise<
 }
 
 describe("consul connect proxy", () => {
-  let [mesh, service, db, web] = [] as unknown as [TestMesh, StreamListener, Peer, Peer];
+  let mesh: TestMesh;
+  let service: StreamListener;
+  let db: Peer;
+  let web: Peer;
   let served = 0;
   const echo = async (stream: ByteStream) => finish(stream, await readAll(stream));
   let behave = echo;

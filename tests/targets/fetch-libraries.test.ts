@@ -47,7 +47,9 @@ after(() => {
 
 const json = { word: "hello" };
 const baseURL = "http://api";
-const [echo, graphql, direct] = [`${baseURL}/echo`, `${baseURL}/graphql`, `${baseURL}/direct`] as const;
+const echo = `${baseURL}/echo`;
+const graphql = `${baseURL}/graphql`;
+const direct = `${baseURL}/direct`;
 const post = { method: "POST", body: JSON.stringify(json) };
 
 /** Each gets the exports of its package, and resolves to `json`. */

@@ -21,7 +21,9 @@ import { registration, serviceFields } from "../support/registration.ts";
 import { type Change, changesBetween, inspector, isAmong, type Row, spellings } from "./rows.ts";
 
 const gossipKey = new Uint8Array(32).fill(1);
-const [servers, client, external] = [["s1", "s2", "s3"], "kiosk", "disk"] as const;
+const servers = ["s1", "s2", "s3"] as const;
+const client = "kiosk";
+const external = "disk";
 const externalId = "dddddddd-0000-0000-0000-000000000001";
 /** The client syncs again within this time. */
 const recoveryMax = 180_000;

@@ -8,7 +8,9 @@ const interval = 10;
 const probe = `
   const { parentPort, workerData } = require("node:worker_threads");
   const socket = require("node:net").connect({ host: "127.0.0.1", port: workerData, noDelay: true });
-  let [sent, longest, isLast] = [0, 0, false];
+  let sent = 0;
+  let longest = 0;
+  let isLast = false;
   function send() {
     sent = performance.now();
     socket.write("HEAD /v1/agent/nothing-here HTTP/1.1\\r\\nHost: 127.0.0.1\\r\\n\\r\\n");

@@ -427,7 +427,9 @@ describe("RemoteResolver", () => {
     assert.equal(cacheBudget.bytes, 0);
     servers.grants = grantsWith([" ".repeat(1000)]);
     await level("app-1");
-    const [token, policy, compiled] = [4096, 1024 + 1000, 4096 + 8000];
+    const token = 4096;
+    const policy = 1024 + 1000;
+    const compiled = 4096 + 8000;
     assert.ok(cacheBudget.bytes >= token + policy + compiled);
   });
 

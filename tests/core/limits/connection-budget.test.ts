@@ -139,7 +139,8 @@ describe("the budget of connections", () => {
 
   it("a charge beyond the connection budget closes the largest connection, even the charged one", () => {
     const { open, evicted, budget } = budgetOf(100);
-    const [first] = [open("http", "a", 10), open("http", "b", 20)];
+    const first = open("http", "a", 10);
+    open("http", "b", 20);
     first.charge(65);
     assert.deepEqual(evicted, []);
     first.charge(10);

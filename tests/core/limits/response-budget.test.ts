@@ -63,7 +63,8 @@ describe("ResponseBudget", () => {
 
   it("ResponseBudget expects a repeated call to be as large as the last response of its method", async () => {
     const { budget, begin } = budgetOfClient();
-    const [, other] = [begin(mebibyte), begin(3 * mebibyte)];
+    begin(mebibyte);
+    const other = begin(3 * mebibyte);
     const admitted: string[] = [];
     for (const method of ["KVS.List", "KVS.List", "Catalog.ListNodes"])
       void budget.waitForRoom(begin(300 * kibibyte, { method }), undefined).then(() => admitted.push(method));

@@ -34,7 +34,9 @@ function start(address = ["a"], network = "here") {
     },
   };
 }
-const [dead, alive, remote] = ["proconsul(old,10,22,here)", "proconsul(old,10,1,here)", "proconsul(old,10,22,there)"] as const;
+const dead = "proconsul(old,10,22,here)";
+const alive = "proconsul(old,10,1,here)";
+const remote = "proconsul(old,10,22,there)";
 const replacing = "a register?replace-existing-checks=true";
 
 itInVirtualTime("register() sends its checks with Go's durations, and takes the TTL check without an ID as its own", async () => {

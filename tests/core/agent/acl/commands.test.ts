@@ -9,7 +9,9 @@ import { checkOp, createSession, deregistration, Fixture, kvOp, nodeOp, serviceO
 const txn = (...ops: TxnOp[]): Command => ({ kind: "txn", ops, now: 0 });
 const onN1 = (more: Parameters<typeof registration>[1]) => registration("n1", { skipNodeUpdate: true, ...more });
 const putEntry = (entry: object) => ({ kind: "configEntryPut", entry }) as Command;
-const [n1, web, db] = ["node:n1:write", "service:web:write", "service:db:write"] as const;
+const n1 = "node:n1:write";
+const web = "service:web:write";
+const db = "service:db:write";
 const intentionsTo = (name: string) => `service "${name}" { policy = "read" intentions = "write" }`;
 const failing = checkFields("up", { serviceId: "db1", status: "critical" });
 const webWithoutId = serviceFields("web", { id: "" });

@@ -25,7 +25,8 @@ import {
 } from "./fixture.ts";
 
 const asT = { token: "t", consistency: "default" } as const;
-const [n1, web] = ["node:n1:read", "service:web:read"] as const;
+const n1 = "node:n1:read";
+const web = "service:web:read";
 const health = { kind: "checkedInstances", service: "web", passingOnly: false } as const;
 const proxies = { kind: "serviceInstances", service: "web", through: "connect" } as const;
 const keys = { kind: "kvKeys", prefix: "a/", separator: "" } as const;

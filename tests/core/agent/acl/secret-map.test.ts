@@ -40,7 +40,8 @@ describe("TokenSecretCache", () => {
   });
 
   it("TokenSecretCache uses each byte of its random seed, so that nobody can compute colliding secrets", () => {
-    const [secret, twinForSeedZero] = ["ab", "\0\0ab"];
+    const secret = "ab";
+    const twinForSeedZero = "\0\0ab";
     for (let at = 0; at < 4; at++) {
       const map = new TokenSecretCache<number>({ randomBytes: (length) => new Uint8Array(length).fill(1, at, at + 1) }, 8);
       map.set(secret, 1);
