@@ -41,8 +41,8 @@ const reusePort = 4;
 const repliesPerBatchMax = 32;
 
 /**
- * `Datagrams` over Bun's own sockets. Receiving one packet and sending another takes 5.4 µs of
- * CPU time; with node:dgram it takes 6.6.
+ * `Datagrams` over Bun's own sockets. In a single measurement, receiving one packet and sending
+ * another took 5.4 µs of CPU time with them, and 6.6 µs with node:dgram.
  */
 export function createDatagrams(clock: Clock): Datagrams {
   return {

@@ -1,9 +1,9 @@
 /**
- * `Crypto` over node:crypto, which computes at once on Node, Bun and Deno, and is the fastest
- * there. Sealing and opening a packet of 1,400 bytes takes it 12 µs on Node, 3 on Bun and 17 on
- * Deno;
- * @noble/ciphers, in JavaScript, takes 45, 20 and 22. SHA-256 runs at 1,700 MB/s, with @noble/hashes
- * at 130.
+ * `Crypto` over node:crypto, which is synchronous on Node, Bun and Deno.
+ *
+ * In a single measurement, encrypting and decrypting a packet of 1,400 bytes took 12 µs on Node,
+ * 3 µs on Bun and 17 µs on Deno. The JavaScript library `@noble/ciphers` took 45, 20 and 22 µs.
+ * SHA-256 ran at 1,700 MB/s, compared with 130 MB/s for `@noble/hashes`.
  */
 import type { CipherGCMTypes } from "node:crypto";
 import { assert } from "../../core/errors/errors.ts";

@@ -1,7 +1,7 @@
 import { type Clock, runSoon } from "../../core/ports/clock.ts";
 import type { Millis } from "../../core/types/ids.ts";
 
-/** Most members of a batch. The first answer waits until the last one is made. */
+/** The size limit of a batch. Its first response is sent only after its last one is computed. */
 const membersMax = 32;
 /** A batch waits at most this long while new connections keep coming. */
 const acceptWaitMax: Millis = 20;
@@ -13,10 +13,11 @@ export interface BatchedSocket {
 }
 
 /**
- * Serves the connections or packets that became ready in one turn of the event loop together: all
- * read, all work, all send. A system call pushes our code out of the CPU's caches, so a
- * request between two of them takes longer than one that follows another request. The first member
- * of a turn is served at once, because it may be the only one.
+ * Serves the connections or packets that became ready in one iteration of the event loop as a
+ * batch: it first handles all requests, and then sends all responses. A system call pushes our code
+ * out of the CPU's caches, so a request between two system calls takes longer than one that follows
+ * another request. The first member of an iteration is served at once, because it may be the only
+ * one.
  */
 export class SocketIoBatcher {
   readonly #clock: Clock;

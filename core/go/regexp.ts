@@ -13,7 +13,8 @@
  * Linear is not short: patterns, texts and their lengths multiply. So a test spends the steps of a
  * {@link StepBudget}, which all tests of a request share.
  *
- * The npm package re2js 2.10 is a port of Go's engine. It is not used, for these reasons:
+ * The npm package re2js 2.10 is a port of Go's engine. It is not used, for the following reasons.
+ * The times were measured only once.
  *
  *                                            re2js       here
  *   `a{1000}` written a hundred times        1600 ms     refused      the agent is blocked meanwhile

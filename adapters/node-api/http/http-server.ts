@@ -77,9 +77,9 @@ const net = lazyBuiltin<typeof import("node:net")>("node:net");
  *   node:net / node:tls ──▶ HTTP/1.x: one request at a time ─┬─▶ `direct`, which answers the agent's API
  *              node:tls ──▶ HTTP/2: one on each stream ──────┘└▶ `fetch`, for web-standard handlers
  *
- * The platforms' servers for HTTP/1 are not used. They are slower for `direct`, take more memory
- * for a waiting request, begin all requests that a client sends ahead at once, and read some
- * requests in other ways than proxies do.
+ * The runtimes' own HTTP/1 servers are not used, because their buffers cannot be charged to the
+ * memory budget. `node:http` also starts all pipelined requests at once, and parses some requests
+ * differently than proxies do. ARCHITECTURE.md has the details.
  *
  * There are limits for the size of headers (431), for the time that a head, a request, a pause
  * between requests and the reading of an answer may take, and for the
