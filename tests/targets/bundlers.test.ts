@@ -1,12 +1,13 @@
-/** Each row of the table in docs/guides/bundlers.md, with the packed npm package. */
+/** The example and each table row of docs/guides/bundlers.md, with the packed npm package. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer, request as httpRequest } from "node:http";
 import type { AddressInfo } from "node:net";
 import { dirname, join, posix } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { assert, it } from "../support/harness.ts";
+import { Page } from "../support/listings.ts";
 import { root, run, runtimeProgram, temporaryFolder, toolModules } from "../support/program.ts";
 import { waitLimit } from "../support/wait-limit.ts";
 import { workerdPath } from "../support/workerd.ts";
@@ -67,6 +68,29 @@ for (const [, bundler = "", name = ""] of rows) {
   });
 }
 
+it("the first example in docs/guides/bundlers.md bundles an agent with esbuild, and prints hello", async () => {
+  const page = new Page("docs/guides/bundlers.md");
+  const project = createProject();
+  writeFileSync(join(project, "app.mjs"), page.take("async function main"));
+  // Otherwise npx would download esbuild.
+  mkdirSync(join(project, "node_modules/.bin"));
+  symlinkSync(join(root, "node_modules/.bin/esbuild"), join(project, "node_modules/.bin/esbuild"));
+
+  const { code, stdout, stderr } = await run("sh", ["-ec", page.take("npx esbuild")], { cwd: project });
+
+  assert.equal(code, 0, stderr);
+  assert.equal(stdout, "hello\n");
+});
+
+/** Returns a new directory in which the package is installed. */
+function createProject(): string {
+  const project = temporaryFolder();
+  const installed = join(project, "node_modules/proconsul");
+  mkdirSync(installed, { recursive: true });
+  execFileSync("tar", ["-xzf", tarball, "-C", installed, "--strip-components=1"]);
+  return project;
+}
+
 /** Starts an agent that lists its own HTTP API as the service "store". */
 async function startStore() {
   const agent = await createAgent({ config: { http_config: { response_headers: { "Access-Control-Allow-Origin": "*" } } } });
@@ -77,10 +101,7 @@ async function startStore() {
 
 /** Returns the main file of the bundle. The project and its node_modules are gone by then. */
 async function bundle(bundler: string, runtime: Runtime, address: string): Promise<string> {
-  const project = temporaryFolder();
-  const installed = join(project, "node_modules/proconsul");
-  mkdirSync(installed, { recursive: true });
-  execFileSync("tar", ["-xzf", tarball, "-C", installed, "--strip-components=1"]);
+  const project = createProject();
   copyFileSync(join(fixtures, "scenario.mjs"), join(project, "scenario.mjs"));
   writeFileSync(join(project, "app.mjs"), appSource(runtime, address));
 
