@@ -1,6 +1,7 @@
 /**
- * The tests of Consul 1.8.7's official Go client, unchanged. Most of them start the `consul` that
- * they find on the PATH. `scripts/peers/go-client` compiles them.
+ * The tests of Consul 1.8.7's official Go client. Most of them start the `consul` that they find on
+ * the PATH. `scripts/peers/go-client` compiles them. It does not change the tests, but it renews
+ * their expired certificates, and makes their helper wait longer for an agent to start.
  *
  *   GO_TESTS='Lock|Semaphore' scripts/test go-client    only the tests whose names match
  *   GO_AGAINST=real scripts/test go-client              against the real Consul
