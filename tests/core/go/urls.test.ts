@@ -12,7 +12,8 @@ it("parseHttpUrl finishes on a zone of millions of percent signs before a line b
 runBlocks("urls", () => (lines) => {
   const env: Record<string, string> = {};
   return lines.flatMap((line) => {
-    const [command, given = "", location = ""] = [line.split(" ", 1)[0], line.slice(line.indexOf(" ") + 1), line.split(" ")[2]];
+    const [command, , location = ""] = line.split(" ");
+    const given = line.slice(line.indexOf(" ") + 1);
     switch (command) {
       case "env":
         env[given.slice(0, given.indexOf("="))] = given.slice(given.indexOf("=") + 1);
