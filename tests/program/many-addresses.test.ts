@@ -33,6 +33,18 @@ async function watchKey(test: TestContext, agent: RunningAgent, from: string, pa
   return { response };
 }
 
+/**
+ * Resolves when the agent has checked the token of the requests that were sent before. Until then,
+ * it cannot tell them from a flood. A client agent first has to look the token up at a server.
+ */
+async function waitForTokenCheck(test: TestContext, agent: RunningAgent): Promise<void> {
+  // Requests from 127.0.0.1 have their own queue, so one from there could overtake the others.
+  const socket = connect({ port: agent.ports.http, host: "127.0.0.1", localAddress: "127.8.0.100" });
+  test.after(() => socket.destroy());
+  socket.write(`GET /v1/agent/self HTTP/1.1\r\nHost: localhost\r\nX-Consul-Token: ${token}\r\n\r\n`);
+  assert.equal(await responseOf(socket), "HTTP/1.1 200 OK");
+}
+
 /** Resolves with the status line, or with "closed". */
 function responseOf(socket: Socket): Promise<string> {
   return new Promise((resolve) => {
@@ -79,6 +91,7 @@ describe("a flood from many addresses", { skip: process.platform !== "linux" && 
       for (const [index, [parameters, header]] of Object.values(tokenForms).entries())
         for (let count = 0; count < 50; count++)
           watches.push(await watchKey(test, agent, `127.8.0.${index + 1}`, parameters, header));
+      await waitForTokenCheck(test, agent);
 
       // Neither the default token nor the anonymous one counts as a credential.
       const flood = [];
