@@ -453,17 +453,22 @@ const misconfigurations: readonly Misconfiguration[] = [
       return () => server.issueCertificate({ role: "server" });
     },
   })),
-  {
-    mistake: "the role of a server and a client's certificate",
-    code: "certificate-refused",
-    cause: /no connection to the server s\d/,
-    remedy: /-server/,
-    async start(machine) {
-      await machine.start({ server: true, read_replica: true });
-      return () => machine.issueCertificate({ role: "server" });
-    },
-  },
 ];
+
+/**
+ * This case adds a server to the cluster, so it must not run beside the others. An agent that
+ * learns of a new server clears its warnings about connections until it fails to reach that one.
+ */
+const serverWithClientCertificate: Misconfiguration = {
+  mistake: "the role of a server and a client's certificate",
+  code: "certificate-refused",
+  cause: /no connection to the server s\d/,
+  remedy: /-server/,
+  async start(machine) {
+    await machine.start({ server: true, read_replica: true });
+    return () => machine.issueCertificate({ role: "server" });
+  },
+};
 
 async function examine(test: TestContext, cluster: Cluster, { code, severity, cause, remedy, start }: Misconfiguration) {
   const machine = await Machine.prepare(test, cluster);
@@ -499,13 +504,13 @@ function warningsIn({ output }: RunningAgent): readonly string[] {
 
 it("consul doctor names each misconfiguration of an agent in a secure cluster", { concurrency: 9 }, async (test) => {
   const cluster = await secureCluster(test, 3);
-  await Promise.all(
-    misconfigurations.map((each) =>
-      test.test(`the first finding at an agent with ${each.mistake} is ${each.code}, until the repair`, (subtest) =>
-        examine(subtest, cluster, each),
-      ),
-    ),
-  );
+  const runCase = (each: Misconfiguration) =>
+    test.test(`the first finding at an agent with ${each.mistake} is ${each.code}, until the repair`, (subtest) =>
+      examine(subtest, cluster, each),
+    );
+
+  await Promise.all(misconfigurations.map(runCase));
+  await runCase(serverWithClientCertificate);
 
   const critical = cluster.servers.flatMap(warningsIn).filter((line) => line.includes("[ERROR]"));
   assert.deepEqual(critical, [], "the mistakes of other agents cause no critical warning at the servers");
