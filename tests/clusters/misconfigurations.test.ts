@@ -456,8 +456,8 @@ const misconfigurations: readonly Misconfiguration[] = [
 ];
 
 /**
- * This case adds a server to the cluster, so it must not run beside the others. An agent that
- * learns of a new server clears its warnings about connections until it fails to reach that one.
+ * This case adds a server to the cluster, so it must not run beside the others. A client agent
+ * that learns of a new server can clear its connection warnings, which restarts their delays.
  */
 const serverWithClientCertificate: Misconfiguration = {
   mistake: "the role of a server and a client's certificate",
