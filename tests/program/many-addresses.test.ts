@@ -23,10 +23,16 @@ function startWithFewDescriptors(test: TestContext): Promise<RunningAgent> {
   return start(test, { command });
 }
 
-/** Sends a blocking query for the key "k". `parameters` and `header` may carry a token. */
-async function watchKey(test: TestContext, agent: RunningAgent, from: string, parameters: string, header: string) {
+/** Connects to the HTTP port from the address `from`. The connection closes with the test. */
+function connectFrom(test: TestContext, agent: RunningAgent, from: string): Socket {
   const socket = connect({ port: agent.ports.http, host: "127.0.0.1", localAddress: from });
   test.after(() => socket.destroy());
+  return socket;
+}
+
+/** Sends a blocking query for the key "k". `parameters` and `header` may carry a token. */
+async function watchKey(test: TestContext, agent: RunningAgent, from: string, parameters: string, header: string) {
+  const socket = connectFrom(test, agent, from);
   const response = responseOf(socket);
   await once(socket, "connect");
   socket.write(`GET /v1/kv/k?raw&index=1&wait=9m${parameters} HTTP/1.1\r\nHost: localhost\r\n${header}\r\n\r\n`);
@@ -38,9 +44,8 @@ async function watchKey(test: TestContext, agent: RunningAgent, from: string, pa
  * it cannot tell them from a flood. A client agent first has to look the token up at a server.
  */
 async function waitForTokenCheck(test: TestContext, agent: RunningAgent): Promise<void> {
-  // Requests from 127.0.0.1 have their own queue, so one from there could overtake the others.
-  const socket = connect({ port: agent.ports.http, host: "127.0.0.1", localAddress: "127.8.0.100" });
-  test.after(() => socket.destroy());
+  // This address shares a queue with the watches. A request from 127.0.0.1 could overtake them.
+  const socket = connectFrom(test, agent, "127.8.0.100");
   socket.write(`GET /v1/agent/self HTTP/1.1\r\nHost: localhost\r\nX-Consul-Token: ${token}\r\n\r\n`);
   assert.equal(await responseOf(socket), "HTTP/1.1 200 OK");
 }
@@ -61,8 +66,7 @@ const attacker = (index: number) => `127.9.${Math.floor(index / 250)}.${(index %
  */
 async function holdAllDescriptors(test: TestContext, agent: RunningAgent): Promise<void> {
   for (let index = 0; index < 400; index++) {
-    const socket = connect({ port: agent.ports.http, host: "127.0.0.1", localAddress: attacker(index) });
-    test.after(() => socket.destroy());
+    const socket = connectFrom(test, agent, attacker(index));
     socket.write("GET /v1/status/leader HTTP/1.1\r\nHost: localhost\r\n\r\n");
     if ((await responseOf(socket)) !== "HTTP/1.1 200 OK") return;
   }
