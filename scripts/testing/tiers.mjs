@@ -119,6 +119,7 @@ const rows = [
     everywhere: "long",
     group,
   })),
+  { files: /^restrictions\//, once: "default", everywhere: "long", group: "restrictions" },
   { files: /^(?:library|bench)\//, once: "default", everywhere: "long", group: "library" },
 ];
 
@@ -133,6 +134,7 @@ const groupOrder = [
   "core",
   "core/agent",
   "simulations",
+  "restrictions",
   "adapters/client",
   "library",
 ];
