@@ -25,8 +25,10 @@ const readLog = (file) =>
     .filter(Boolean)
     .map((line) => JSON.parse(line));
 
+const dryRunTimeoutSeconds = 600;
+
 /** Runs a test file until its first failure. */
-async function runFile(file, { flags = [], env }) {
+async function runFile(file, { flags = [], env, timeoutSeconds = dryRunTimeoutSeconds }) {
   const job = await commandOf({
     runtime: "node",
     runner: "node",
@@ -34,7 +36,8 @@ async function runFile(file, { flags = [], env }) {
   });
   const hooks = pathToFileURL(join(import.meta.dirname, "hooks.mjs"));
   const ownFlags = ["--single-threaded-gc", "--import", hooks.href, `--test-reporter=${hooks.href}`];
-  return runJob({ command: [process.execPath, ...ownFlags, ...flags, outputPath(`${file}.test.mjs`)], env: job.env });
+  const command = [process.execPath, ...ownFlags, ...flags, outputPath(`${file}.test.mjs`)];
+  return runJob({ command, env: job.env, timeoutSeconds });
 }
 
 /** Runs some tests of one file, with a mutant or without. */
@@ -45,8 +48,8 @@ function runTests(tests, mutantId = "") {
     env: {
       __STRYKER_ACTIVE_MUTANT__: mutantId,
       MUTATION_TIMEOUTS: timeoutsPathOf(file),
-      TEST_TIMEOUT: String((timeoutMillisOf(totalMillis(tests)) + startMillisMax) / 1000),
     },
+    timeoutSeconds: (timeoutMillisOf(totalMillis(tests)) + startMillisMax) / 1000,
   });
 }
 

@@ -21,9 +21,8 @@ export async function bundleTests(jobs, outdir) {
     setup({ onResolve, onLoad }) {
       onResolve({ filter: /^job:/ }, ({ path }) => ({ path: path.slice("job:".length), namespace: "job" }));
       onLoad({ filter: /./, namespace: "job" }, ({ path }) => ({
-        contents: testsByName
-          .get(path)
-          .map((test) => `import "./${test}.test.ts";`)
+        contents: ["support/progress.ts", ...testsByName.get(path).map((test) => `${test}.test.ts`)]
+          .map((file) => `import "./${file}";`)
           .join("\n"),
         resolveDir: join(root, "tests"),
       }));

@@ -17,7 +17,7 @@ const heapFlag = "--initial-old-space-size=512";
 
 /**
  * Each runtime's own test runner runs one bundle. `counts` finds the numbers of tests in its
- * summary, and `select` gives the flags that choose tests by name. job.mjs has the only timeout.
+ * summary, and `select` gives the flags that choose tests by name. timeout.mjs has the only timeout.
  */
 const runners = {
   node: {
@@ -47,8 +47,12 @@ const runners = {
 /** Settings for the user's own cluster and proxy must not reach the agents of a test. */
 const personal = /^(?:CONSUL_(?:HTTP|CA|CLIENT|TLS|GRPC|NAMESPACE|PARTITION)|ATLAS_|FORCE_COLOR$|npm_config_user_agent$)/;
 
-/** Resolves with `{ command, env }` for runJob. `bundle` is the path of the bundled test. */
+/**
+ * Resolves with `{ command, env, timeoutSeconds }` for runJob. `bundle` is the path of the bundled
+ * test.
+ */
 export async function commandOf(job, bundle) {
+  const timeoutSeconds = Number(process.env.TEST_TIMEOUT || job.timeoutSeconds);
   const env = {
     ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !personal.test(name))),
     // Tests of script checks run the system's own tools, such as sh and cat.
@@ -59,14 +63,15 @@ export async function commandOf(job, bundle) {
     CONSUL_AS_BUILT: "1",
     ...job.env,
   };
-  if (job.gate !== undefined) return { command: scriptCommand(join(root, "scripts/gates/main.mjs"), job.gate), env };
+  if (job.gate !== undefined)
+    return { command: scriptCommand(join(root, "scripts/gates/main.mjs"), job.gate), env, timeoutSeconds };
   // This is meant for the build and the gates, and not for real Consul.
   delete env.GOGC;
   // Node parses this file at its start, which takes longer than many a test.
   if (!job.downloads) delete env.NODE_EXTRA_CA_CERTS;
   const { args, select } = runners[job.runner];
   const selection = job.testName === undefined ? [] : select(job.testName);
-  return { command: [await runtimePath(job.runner), ...args, ...selection, bundle], env };
+  return { command: [await runtimePath(job.runner), ...args, ...selection, bundle], env, timeoutSeconds };
 }
 
 /**
@@ -74,11 +79,12 @@ export async function commandOf(job, bundle) {
  * `counts` has the number of tests with each verdict. A static check counts as one test, and so
  * does a failure outside of any test.
  */
-export function judge(job, { status, output }) {
+export function judge(job, { status, output, timeout }) {
   const counts = { passed: 0, failed: 0, skipped: 0 };
   for (const [name, pattern] of Object.entries(runners[job.runner]?.counts ?? {}))
     counts[name] = Number(pattern.exec(output)?.findLast(Boolean) ?? 0);
   const result = (verdict, reason) => ({ verdict, reason, counts: { ...counts, [verdict]: Math.max(counts[verdict], 1) } });
+  if (timeout !== undefined) return result("failed", timeout);
   if (status !== 0) return result("failed", status === null ? "it was killed" : `exit code ${status}`);
   if (job.gate !== undefined) return result("passed");
   // Node 20 counts the other tests as skipped. Bun prints no summary of a file without such a test.

@@ -4,10 +4,8 @@ import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isWindows } from "../setup/process.mjs";
+import { watchProgress } from "./timeout.mjs";
 
-/** Ends only jobs that hang. No test runner can end a test that blocks its thread. */
-const defaultTimeoutSeconds = 600;
-const longTimeoutSeconds = 3600;
 /** A job gets this long to clean up after SIGTERM. */
 const graceMillis = 5000;
 
@@ -21,20 +19,20 @@ export function stopAllJobs() {
 }
 
 /**
- * Runs `command`, and resolves with `{ status, output, seconds }`. The status is null if it could
- * not start, or was killed. Processes that it leaves behind are killed. `onOutput` gets each piece
- * of its standard output and standard error.
+ * Runs `command`, and resolves with `{ status, output, seconds, timeout }`. The status is null if it
+ * could not start, or was killed. If one of its tests takes longer than `timeoutSeconds`, the job is
+ * killed, and `timeout` is a message that names the test. Processes that it leaves behind are
+ * killed. `onOutput` gets each piece of its standard output and standard error.
  */
-export function runJob({ command: [program, ...args], env }, onOutput = () => {}) {
+export function runJob({ command: [program, ...args], env, timeoutSeconds }, onOutput = () => {}) {
   // The name is short, because the path of a Unix socket has at most 104 bytes on macOS.
   const folder = mkdtempSync(join(tmpdir(), "pc-"));
   // Some tests act as other users.
   chmodSync(folder, 0o755);
-  const timeoutMillis =
-    Number(env.TEST_TIMEOUT ?? (env.TEST_TIER === "long" ? longTimeoutSeconds : defaultTimeoutSeconds)) * 1000;
+  const progressLog = join(folder, "progress.log");
   const started = performance.now();
   const child = spawn(program, args, {
-    env: { ...env, ...(isWindows ? { TEMP: folder, TMP: folder } : { TMPDIR: folder }) },
+    env: { ...env, TEST_PROGRESS_LOG: progressLog, ...(isWindows ? { TEMP: folder, TMP: folder } : { TMPDIR: folder }) },
     stdio: ["ignore", "pipe", "pipe"],
     // On Windows, this would take the console away.
     detached: !isWindows,
@@ -50,18 +48,19 @@ export function runJob({ command: [program, ...args], env }, onOutput = () => {}
     signal("SIGTERM");
     grace ??= setTimeout(() => signal("SIGKILL"), graceMillis);
   };
-  let isLate = false;
-  const timeout = setTimeout(() => {
-    isLate = true;
-    take(`\nThe job was stopped after ${timeoutMillis / 1000} s. The test that hangs follows the last one above.\n`);
+  let timeout;
+  const stopWatching = watchProgress(progressLog, timeoutSeconds, (message) => {
+    timeout = message;
+    take(`\nThe job was stopped, because ${message}.\n`);
     stop();
-  }, timeoutMillis);
+  });
   running.add(stop);
 
   return new Promise((resolve) => {
     const finish = (status) => {
       running.delete(stop);
-      for (const timer of [timeout, grace]) clearTimeout(timer);
+      stopWatching();
+      clearTimeout(grace);
       for (const stream of [child.stdout, child.stderr]) stream?.destroy();
       try {
         rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
@@ -70,7 +69,7 @@ export function runJob({ command: [program, ...args], env }, onOutput = () => {}
         take(`${folder} is left behind: ${error.message}\n`);
       }
       const seconds = (performance.now() - started) / 1000;
-      resolve({ status: isLate ? null : status, output: Buffer.concat(pieces).toString(), seconds });
+      resolve({ status: timeout === undefined ? status : null, output: Buffer.concat(pieces).toString(), seconds, timeout });
     };
     for (const stream of [child.stdout, child.stderr]) stream?.on("data", take);
     child.once("error", (error) => {

@@ -10,6 +10,7 @@ import { prepareProgram } from "../setup/program.mjs";
 import { runScript } from "../setup/runtimes.mjs";
 import { bundleTests, filesEndingWith, needsProgram } from "./bundle.mjs";
 import { commandOf, judge } from "./commands.mjs";
+import { clearFailure, failedJobs } from "./failures.mjs";
 import { runJob, stopAllJobs } from "./job.mjs";
 import { Report } from "./report.mjs";
 import { SavedResults } from "./results.mjs";
@@ -17,7 +18,7 @@ import { schedule } from "./schedule.mjs";
 import { installSystemPrograms, runtimeVersions } from "./system.mjs";
 import { chooseJobs } from "./tiers.mjs";
 
-const usage = `usage: scripts/test [--all | --long] [--shard I/N] [--resume] [--watch] [--list] [--name TEXT] [FILTER...]
+const usage = `usage: scripts/test [OPTION...] [FILTER...]
 
   (no option)  types, lint, unit and contract tests, pinned simulations and the tutorials
   --all        also three runtimes, clusters, real Consul, the browser, executables and the edge;
@@ -26,6 +27,8 @@ const usage = `usage: scripts/test [--all | --long] [--shard I/N] [--resume] [--
   --shard I/N  splits the jobs into N parts, and runs part I, counted from 1
   --resume     continues a run of --all or --long: a job that has passed or failed on the same
                sources keeps its result
+  --repeat N   runs each job N times, several at once, and fails if any run fails
+  --failed     runs the jobs that failed in earlier runs and have not passed since
   --watch      after each edit, runs the chosen tests that import the edited file
   --list       prints the chosen jobs, and runs none
   --name TEXT  runs only the tests whose name contains it (short: -t); without a FILTER, in the
@@ -45,6 +48,8 @@ function parseOptions() {
     long: flag,
     shard: { type: "string" },
     resume: flag,
+    repeat: { type: "string" },
+    failed: flag,
     watch: flag,
     list: flag,
     name: { type: "string", short: "t" },
@@ -54,14 +59,42 @@ function parseOptions() {
     const { values, positionals } = parseArgs({ options, allowPositionals: true });
     const filters = positionals.map((filter) => portablePath(filter).replace(/^(?:.*\/)?tests\//, "tests/"));
     const tier = values.long ? "long" : values.all ? "all" : "default";
-    if (values.resume && (tier === "default" || values.watch)) throw new Error("--resume needs --all or --long, and no --watch");
-    if (values.name !== undefined && tier !== "default")
-      throw new Error("--name finds tests of any tier, and takes no --all or --long");
+    refuseConflicts(values, filters);
     if (values.name !== undefined && filters.length === 0) filters.push(...filesContaining(values.name));
-    return { ...values, filters, tier, shard: parseShard(values.shard ?? "1/1") };
+    return { ...values, filters, tier, shard: parseShard(values.shard ?? "1/1"), repeat: parseRepeat(values.repeat ?? "1") };
   } catch (error) {
     throw new Error(`${error.message.split(". ")[0]}\n${usage}`);
   }
+}
+
+/** The options that cannot be combined with each of these. */
+const conflicts = {
+  all: ["long"],
+  name: ["all", "long"],
+  resume: ["watch", "repeat"],
+  failed: ["all", "long", "shard", "resume", "watch", "name"],
+};
+
+function refuseConflicts(values, filters) {
+  for (const [option, others] of Object.entries(conflicts)) {
+    const other = others.find((name) => name in values);
+    if (option in values && other !== undefined) throw new Error(`--${option} cannot be combined with --${other}`);
+  }
+  if (values.resume && !values.all && !values.long) throw new Error("--resume needs --all or --long");
+  if (values.failed && filters.length > 0) throw new Error("--failed takes no FILTER");
+  if (!(Number(process.env.TEST_TIMEOUT || 1) > 0))
+    throw new Error(`TEST_TIMEOUT takes a number of seconds, such as 60, not "${process.env.TEST_TIMEOUT}"`);
+}
+
+function parseRepeat(text) {
+  if (!/^[1-9]\d*$/.test(text)) throw new Error(`--repeat takes the number of runs, such as 20, not "${text}"`);
+  return Number(text);
+}
+
+/** Lists all jobs once, then all jobs a second time, and so on. */
+function repeatJobs(jobs, count) {
+  if (count === 1) return jobs;
+  return Array.from({ length: count }, (_, at) => jobs.map((job) => ({ ...job, repetition: at + 1 }))).flat();
 }
 
 function filesContaining(text) {
@@ -90,14 +123,15 @@ async function build(jobs) {
 }
 
 /** Runs the jobs that have no result in `saved`. Resolves with true if all have passed. */
-async function runJobs(jobs, { filters, resume }, saved) {
+async function runJobs(chosen, { filters, resume, repeat }, saved) {
+  const jobs = repeatJobs(chosen, repeat);
   const earlier = new Map(jobs.map((job) => [job, saved?.get(job)]).filter(([, result]) => result !== undefined));
   const waiting = jobs.filter((job) => !earlier.has(job));
   if (resume) console.log(`${earlier.size} of ${jobs.length} jobs have a result for the present sources.`);
   const building = build(waiting);
   // The static checks come first and need no build, so they use the cores that it leaves idle.
   if (waiting[0]?.gate === undefined) await building;
-  const report = new Report(jobs.length, { showsOutput: filters.length > 0 });
+  const report = new Report(jobs.length, { showsOutput: filters.length > 0 && repeat === 1 });
   for (const [job, result] of earlier) report.end(job, result);
   const running = schedule(waiting, async (job) => {
     const command = await commandOf(job, job.gate === undefined ? (await building).get(job.name).file : undefined);
@@ -110,6 +144,8 @@ async function runJobs(jobs, { filters, resume }, saved) {
   });
   await Promise.all([building, running]);
   if (isInterrupted) process.exit(130);
+
+  for (const job of chosen.filter((job) => report.hasPassed(job))) clearFailure(job);
   return report.finish();
 }
 
@@ -150,7 +186,7 @@ await runScript("test", async () => {
       ...job,
       testName: options.name,
     }));
-  const jobs = choose();
+  const jobs = options.failed ? failedJobs(filesEndingWith(".test.ts")) : choose();
   if (options.list) return console.log(jobs.map(({ title }) => title).join("\n"));
 
   await installPackages({ dev: true });
@@ -168,10 +204,9 @@ await runScript("test", async () => {
   // The reader has gone, as after `scripts/test | head`.
   process.stdout.on("error", interrupt);
   if (options.tier !== "default") await installSystemPrograms(options.tier);
-  // The search for the rarest planted errors needs this many seeds.
-  if (options.tier === "long") process.env.MUTATION_SEEDS ??= "4000";
   if (options.watch) return watchAndRun(choose, options);
-  const saved = options.tier === "default" ? undefined : new SavedResults(options.tier, await runtimeVersions());
+  const saved =
+    options.tier === "default" || options.repeat > 1 ? undefined : new SavedResults(options.tier, await runtimeVersions());
   if (!options.resume) for (const job of jobs) saved?.delete(job);
   // process.exit() would cut off the report where a pipe is slow to take it.
   process.exitCode = (await runJobs(jobs, options, saved)) ? 0 : 1;

@@ -1,6 +1,6 @@
 // Prints the progress of a run, and at its end each job's time, the failures and the totals.
-import { mkdirSync, writeFileSync } from "node:fs";
-import { fileNameOf } from "./results.mjs";
+import { saveFailure } from "./failures.mjs";
+import { labelOf } from "./results.mjs";
 
 /** Without a terminal, progress is a new line this often. */
 const progressMillis = process.stdout.isTTY ? 200 : 10_000;
@@ -31,19 +31,23 @@ export class Report {
 
   /** Returns the function that takes the job's output while it runs. */
   begin(job) {
-    this.#running.add(job.title);
+    this.#running.add(labelOf(job));
     return this.#isLive ? (piece) => process.stdout.write(piece) : undefined;
   }
 
-  end({ title }, result) {
+  end(job, result) {
+    const title = labelOf(job);
     this.#running.delete(title);
-    this.#results.push({ title, ...result });
+    this.#results.push({ job, title, ...result });
     if (this.#showsOutput && !this.#isLive) this.#print(`--- ${title}\n${result.output}`);
     if (result.verdict !== "failed") return;
-    const log = `.build/logs/${fileNameOf({ title })}.log`;
-    mkdirSync(".build/logs", { recursive: true });
-    writeFileSync(log, result.output);
+    const log = saveFailure(job, result.output);
     this.#print(`FAILED ${title}: ${result.reason}. Its output is in ${log}`);
+  }
+
+  /** True if every run of this job has passed. */
+  hasPassed({ title }) {
+    return this.#results.every(({ job, verdict }) => job.title !== title || verdict === "passed");
   }
 
   /** Returns true if there was a test, and none has failed. */

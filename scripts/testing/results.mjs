@@ -28,7 +28,10 @@ const settings = [
 ];
 
 /** The name, without an extension, of a job's log and of its saved result. */
-export const fileNameOf = ({ title }) => title.match(/\w+/g).join("-");
+export const fileNameOf = (job) => labelOf(job).match(/\w+/g).join("-");
+
+/** The title of a job and, with --repeat, the number of its run. */
+export const labelOf = ({ title, repetition }) => (repetition === undefined ? title : `${title} #${repetition}`);
 
 export class SavedResults {
   #folder;
@@ -71,7 +74,7 @@ export class SavedResults {
 function hashOfInputs() {
   // The root also gets packages and logs, such as the output of this run.
   const rootFiles = readdirSync(".", { withFileTypes: true })
-    .filter((entry) => entry.isFile() && /^LICENSE$|\.(?:md|jsonc?|gitignore)$/.test(entry.name))
+    .filter((entry) => entry.isFile() && /^LICENSE$|\.(?:md|jsonc?|toml|gitignore)$/.test(entry.name))
     .map(({ name }) => name);
   const sources = [...rootFiles, ...sourcePaths(sourceFolders.filter(existsSync))].filter((file) => file !== builtPlayground);
   const hash = createHash("sha256");

@@ -162,6 +162,13 @@ const downloads =
 const defaultGates = ["types", "lint", "style"];
 
 /**
+ * How many seconds one test may take. That is far more than a busy machine needs, because the
+ * timeout only stops tests that hang. A test with real processes gets more than `waitLimit`, so
+ * that the wait fails first and says what it was waiting for.
+ */
+const timeouts = { unit: 120, process: 300, download: 600, long: 3600 };
+
+/**
  * Returns the jobs of a run. A job has `title`, `runtime` and either `gate`, the name of a static
  * check, or `name` and `tests`, the names of its files such as "core/go/text". Throws if a filter
  * finds nothing.
@@ -179,6 +186,7 @@ export function chooseJobs(tests, { tier, filters, runtime, watch, shard }) {
     const files = chosen.filter((test) => rowByTest.get(test) === at);
     const isGrouped = group !== undefined && files.length > 1 && !takesAnyTier && !watch;
     const suites = isGrouped ? [{ name: group, tests: files }] : files.map((name) => ({ name, tests: [name], runsAlone }));
+    for (const suite of suites) suite.isUnit = group !== undefined;
     if (takesAnyTier) return suites.map((suite) => testJob(suite, only, once));
     if (!reaches(once)) return [];
     const runtimes = reaches(everywhere) ? runtimeNames : [only];
@@ -186,10 +194,12 @@ export function chooseJobs(tests, { tier, filters, runtime, watch, shard }) {
   });
   const idle = filters.find((filter) => !jobs.some((job) => job.tests.some((test) => matches(test, filter))));
   if (idle !== undefined) throw new Error(`no test file ${takesAnyTier ? "" : "of this tier "}has "${idle}" in its path`);
+  // The search for the rarest planted errors needs this many seeds.
+  if (tier === "long") for (const { env } of jobs) env.MUTATION_SEEDS = process.env.MUTATION_SEEDS ?? "4000";
   // Single files have the index -1, and so come first.
   jobs.sort((left, right) => groupOrder.indexOf(left.name) - groupOrder.indexOf(right.name));
   const gateNames = filters.length > 0 ? [] : tier === "default" ? defaultGates : Object.keys(gates);
-  const all = [...gateNames.map((gate) => ({ title: `check ${gate}`, gate, runtime })), ...jobs];
+  const all = [...gateNames.map((gate) => gateJob(gate, runtime)), ...jobs];
   if (shard.count > all.length) throw new Error(`--shard cannot split ${all.length} jobs into ${shard.count} parts`);
   // The split comes first, so that it is the same on every machine.
   return all.filter((job, at) => at % shard.count === shard.index - 1 && isAvailable(job));
@@ -197,6 +207,14 @@ export function chooseJobs(tests, { tier, filters, runtime, watch, shard }) {
 
 /** Deno downloads the runtime of its executables from its makers, unless DENORT_BIN names it. */
 const isAvailable = ({ runtime, env }) => !(runtime === "deno" && env?.CONSUL_AS_EXECUTABLE && !process.env.DENORT_BIN);
+
+const gateJob = (gate, runtime) => ({ title: `check ${gate}`, gate, runtime, timeoutSeconds: timeouts.download });
+
+function timeoutOf({ name, isUnit }, tier) {
+  if (tier === "long") return timeouts.long;
+  if (downloads.test(name)) return timeouts.download;
+  return isUnit ? timeouts.unit : timeouts.process;
+}
 
 function testJob(suite, runtime, tier) {
   return {
@@ -207,6 +225,7 @@ function testJob(suite, runtime, tier) {
     programs: mixesRuntimes.test(suite.name) ? runtimeNames : [runtime],
     needsConsul121: ofConsul121.test(suite.name),
     downloads: downloads.test(suite.name),
+    timeoutSeconds: timeoutOf(suite, tier),
     env: { TEST_TIER: tier },
   };
 }
