@@ -4,6 +4,8 @@ import { isAnyAddress } from "../../core/config/network.ts";
 import { formatAddress } from "../../core/ports/net.ts";
 import { proconsulVersion } from "../../core/version.ts";
 
+const defaultApiAddress = "http://127.0.0.1:8500";
+
 /** Scripts read Consul's rows, so ours come after them, and none of ours has "Version" in it. */
 export function banner(config: AgentConfig, nodeId: string): string {
   const port = (addresses: readonly ListenAddress[], given: number): number => (addresses.length === 0 ? -1 : given);
@@ -48,16 +50,40 @@ export function bannerFields(config: AgentConfig, nodeId: string): Readonly<Reco
   };
 }
 
+/**
+ * The sentences that end the start-up of `npm start`. `consul` is the command that runs the command
+ * line interface.
+ */
+export function nextSteps(config: AgentConfig, consul: string): string[] {
+  const steps: string[] = [];
+  const ui = uiLocation(config);
+  if (ui !== undefined) steps.push(`Open the web UI: ${ui}`);
+
+  const api = localApiAddress(config);
+  if (api !== undefined) {
+    const flag = api === defaultApiAddress ? "" : ` -http-addr=${api}`;
+    steps.push(`In another terminal, try: ${consul} members${flag}`);
+  }
+  return steps;
+}
+
 /** Where a browser on this machine finds the web UI. Undefined if the agent does not serve it. */
-function uiLocation({ ui, uiDir, uiContentPath, httpAddrs, httpsAddrs }: AgentConfig): string | undefined {
-  if (!ui && uiDir === "") return undefined;
+function uiLocation(config: AgentConfig): string | undefined {
+  const { ui, uiDir, uiContentPath } = config;
+  const api = localApiAddress(config);
+  if ((!ui && uiDir === "") || api === undefined) return undefined;
+  return api.startsWith("unix:") ? `${uiContentPath} at ${api}` : `${api}${uiContentPath}`;
+}
+
+/** The URL at which a program on this machine reaches the HTTP API, if the agent serves it. */
+function localApiAddress({ httpAddrs, httpsAddrs }: AgentConfig): string | undefined {
   const listeners = [...httpAddrs.map((at) => ({ scheme: "http", at })), ...httpsAddrs.map((at) => ({ scheme: "https", at }))];
   // A browser cannot open a Unix socket, so any port is preferred.
   const chosen = listeners.find(({ at }) => "port" in at) ?? listeners[0];
   if (chosen === undefined) return undefined;
   const { scheme, at } = chosen;
-  if ("path" in at) return `${uiContentPath} at unix://${at.path}`;
+  if ("path" in at) return `unix://${at.path}`;
   // Browsers refuse 0.0.0.0 and [::].
   const host = !isAnyAddress(at.host) ? at.host : at.host.includes(":") ? "::1" : "127.0.0.1";
-  return `${scheme}://${formatAddress({ host, port: at.port })}${uiContentPath}`;
+  return `${scheme}://${formatAddress({ host, port: at.port })}`;
 }

@@ -37,6 +37,7 @@ import type { MetricsReader } from "../shared/telemetry/metrics.ts";
 import { formatMetricsSignalDump } from "../shared/telemetry/metrics-text.ts";
 import { AgentOutput } from "./agent-output.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
+import { nextSteps } from "./banner.ts";
 import { AgentContainer } from "./container.ts";
 import { type Feature, refuseUnsupportedServices, requireConfiguredFeatures, withFeaturesOff } from "./left-out.ts";
 import { openAgent } from "./open-agent.ts";
@@ -291,6 +292,9 @@ async function start({ runtime, without = [] }: RunAgentOptions, parts: Start): 
       logger.log("error", message);
     });
   output.printProgress("Consul agent running!");
+  // scripts/start.cjs sets this variable.
+  if (host.env["CONSUL_QUICK_START"] !== undefined)
+    for (const step of nextSteps(config, host.env["CONSUL_UI_COMMAND"] ?? "consul")) output.printProgress(step);
   states.running();
   return agent;
 }
