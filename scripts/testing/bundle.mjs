@@ -11,9 +11,9 @@ export function filesEndingWith(suffix) {
 /**
  * Bundles the test files of each job into `outdir`. Resolves with a map from the job's name to
  * `{ file, imports }`: the path of its bundle, and the set of all files and packages that it
- * imports, directly or not.
+ * imports, directly or not. `options` are further options of esbuild.
  */
-export async function bundleTests(jobs, outdir) {
+export async function bundleTests(jobs, outdir, options = {}) {
   const testsByName = new Map(jobs.map(({ name, tests }) => [name, tests]));
   const names = [...testsByName.keys()];
   const entries = {
@@ -42,6 +42,7 @@ export async function bundleTests(jobs, outdir) {
     metafile: true,
     logLevel: "silent",
     define: { "process.env.TEST_ROOT": JSON.stringify(root) },
+    ...options,
   });
   const importsOf = (source) => {
     const found = new Set([source]);

@@ -10,6 +10,7 @@ import { prepareProgram } from "../setup/program.mjs";
 import { runScript } from "../setup/runtimes.mjs";
 import { bundleTests, filesEndingWith, needsProgram } from "./bundle.mjs";
 import { commandOf, judge } from "./commands.mjs";
+import { Coverage } from "./coverage.mjs";
 import { clearFailure, failedJobs } from "./failures.mjs";
 import { runJob, stopAllJobs } from "./job.mjs";
 import { Report } from "./report.mjs";
@@ -21,6 +22,7 @@ import { chooseJobs } from "./tiers.mjs";
 const usage = `usage: scripts/test [OPTION...] [FILTER...]
 
   (no option)  types, lint, unit and contract tests, pinned simulations and the tutorials
+  --ci         what CI runs after those: the other static checks, and a selection from --all
   --all        also three runtimes, clusters, real Consul, the browser, executables and the edge;
                installs system packages, and says which
   --long       every test on every runtime, and the search for all planted errors
@@ -29,6 +31,7 @@ const usage = `usage: scripts/test [OPTION...] [FILTER...]
                sources keeps its result
   --repeat N   runs each job N times, several at once, and fails if any run fails
   --failed     runs the jobs that failed in earlier runs and have not passed since
+  --coverage   reports which lines ran in the tests' own processes; needs Node
   --watch      after each edit, runs the chosen tests that import the edited file
   --list       prints the chosen jobs, and runs none
   --name TEXT  runs only the tests whose name contains it (short: -t); without a FILTER, in the
@@ -44,12 +47,14 @@ let isInterrupted = false;
 function parseOptions() {
   const flag = { type: "boolean" };
   const options = {
+    ci: flag,
     all: flag,
     long: flag,
     shard: { type: "string" },
     resume: flag,
     repeat: { type: "string" },
     failed: flag,
+    coverage: flag,
     watch: flag,
     list: flag,
     name: { type: "string", short: "t" },
@@ -58,7 +63,7 @@ function parseOptions() {
   try {
     const { values, positionals } = parseArgs({ options, allowPositionals: true });
     const filters = positionals.map((filter) => portablePath(filter).replace(/^(?:.*\/)?tests\//, "tests/"));
-    const tier = values.long ? "long" : values.all ? "all" : "default";
+    const tier = ["ci", "all", "long"].find((name) => values[name]) ?? "default";
     refuseConflicts(values, filters);
     if (values.name !== undefined && filters.length === 0) filters.push(...filesContaining(values.name));
     return { ...values, filters, tier, shard: parseShard(values.shard ?? "1/1"), repeat: parseRepeat(values.repeat ?? "1") };
@@ -69,10 +74,12 @@ function parseOptions() {
 
 /** The options that cannot be combined with each of these. */
 const conflicts = {
+  ci: ["all", "long"],
   all: ["long"],
-  name: ["all", "long"],
+  name: ["ci", "all", "long"],
+  coverage: ["watch", "resume"],
   resume: ["watch", "repeat"],
-  failed: ["all", "long", "shard", "resume", "watch", "name"],
+  failed: ["ci", "all", "long", "shard", "resume", "watch", "name"],
 };
 
 function refuseConflicts(values, filters) {
@@ -81,6 +88,7 @@ function refuseConflicts(values, filters) {
     if (option in values && other !== undefined) throw new Error(`--${option} cannot be combined with --${other}`);
   }
   if (values.resume && !values.all && !values.long) throw new Error("--resume needs --all or --long");
+  if (values.coverage && thisRuntime !== "node") throw new Error("--coverage needs Node; run npm test -- --coverage");
   if (values.failed && filters.length > 0) throw new Error("--failed takes no FILTER");
   if (!(Number(process.env.TEST_TIMEOUT || 1) > 0))
     throw new Error(`TEST_TIMEOUT takes a number of seconds, such as 60, not "${process.env.TEST_TIMEOUT}"`);
@@ -112,9 +120,9 @@ function parseShard(text) {
 }
 
 /** Bundles the tests of these jobs, and builds the program for those that need it. */
-async function build(jobs) {
+async function build(jobs, bundleOptions) {
   const testJobs = jobs.filter(({ gate }) => gate === undefined);
-  const bundles = await bundleTests(testJobs, outdir);
+  const bundles = await bundleTests(testJobs, outdir, bundleOptions);
   const runtimes = new Set(
     testJobs.filter(({ name }) => needsProgram(bundles.get(name).imports)).flatMap(({ programs }) => programs),
   );
@@ -123,12 +131,12 @@ async function build(jobs) {
 }
 
 /** Runs the jobs that have no result in `saved`. Resolves with true if all have passed. */
-async function runJobs(chosen, { filters, resume, repeat }, saved) {
+async function runJobs(chosen, { filters, resume, repeat }, { saved, coverage } = {}) {
   const jobs = repeatJobs(chosen, repeat);
   const earlier = new Map(jobs.map((job) => [job, saved?.get(job)]).filter(([, result]) => result !== undefined));
   const waiting = jobs.filter((job) => !earlier.has(job));
   if (resume) console.log(`${earlier.size} of ${jobs.length} jobs have a result for the present sources.`);
-  const building = build(waiting);
+  const building = build(waiting, coverage && Coverage.bundleOptions);
   // The static checks come first and need no build, so they use the cores that it leaves idle.
   if (waiting[0]?.gate === undefined) await building;
   const report = new Report(jobs.length, { showsOutput: filters.length > 0 && repeat === 1 });
@@ -136,7 +144,8 @@ async function runJobs(chosen, { filters, resume, repeat }, saved) {
   const running = schedule(waiting, async (job) => {
     const command = await commandOf(job, job.gate === undefined ? (await building).get(job.name).file : undefined);
     if (isInterrupted) return;
-    const ended = await runJob(command, report.begin(job));
+    const isMeasured = coverage !== undefined && job.runner === "node";
+    const ended = await runJob(isMeasured ? coverage.measure(command) : command, report.begin(job));
     if (isInterrupted) return;
     const result = { ...ended, ...judge(job, ended) };
     saved?.set(job, result);
@@ -146,7 +155,7 @@ async function runJobs(chosen, { filters, resume, repeat }, saved) {
   if (isInterrupted) process.exit(130);
 
   for (const job of chosen.filter((job) => report.hasPassed(job))) clearFailure(job);
-  return report.finish();
+  return report.finish(await coverage?.finish());
 }
 
 /** With a filter, all its tests run at first, and after an edit of a file that none imports. */
@@ -205,9 +214,10 @@ await runScript("test", async () => {
   process.stdout.on("error", interrupt);
   if (options.tier !== "default") await installSystemPrograms(options.tier);
   if (options.watch) return watchAndRun(choose, options);
-  const saved =
-    options.tier === "default" || options.repeat > 1 ? undefined : new SavedResults(options.tier, await runtimeVersions());
+  const isResumable = (options.all || options.long) && options.repeat === 1;
+  const saved = isResumable ? new SavedResults(options.tier, await runtimeVersions()) : undefined;
+  const coverage = options.coverage ? await Coverage.create(outdir) : undefined;
   if (!options.resume) for (const job of jobs) saved?.delete(job);
   // process.exit() would cut off the report where a pipe is slow to take it.
-  process.exitCode = (await runJobs(jobs, options, saved)) ? 0 : 1;
+  process.exitCode = (await runJobs(jobs, options, { saved, coverage })) ? 0 : 1;
 });

@@ -50,8 +50,11 @@ export class Report {
     return this.#results.every(({ job, verdict }) => job.title !== title || verdict === "passed");
   }
 
-  /** Returns true if there was a test, and none has failed. */
-  finish() {
+  /**
+   * Returns true if there was a test, and none has failed. `summary` is printed above the totals,
+   * which must be the last line.
+   */
+  finish(summary) {
     clearInterval(this.#timer);
     const results = this.#results.toSorted((left, right) => left.seconds - right.seconds);
     const having = (wanted) => results.filter(({ verdict }) => verdict === wanted);
@@ -63,6 +66,7 @@ export class Report {
       this.#print(`\nFAILED ${title}: ${reason}`);
       if (!this.#showsOutput) this.#print(output.trimEnd().split("\n").slice(-linesShown).join("\n"));
     }
+    if (summary !== undefined) this.#print(`\n${summary}`);
     const [passed, failed, skipped] = ["passed", "failed", "skipped"].map((verdict) =>
       results.reduce((sum, { counts }) => sum + counts[verdict], 0),
     );

@@ -60,6 +60,7 @@ const rows = [
   { files: /^docs\//, once: "all" },
 
   // How a runtime handles sockets, files and signals matters to these.
+  { files: /^clusters\/runtimes$/, once: "all", only: "node" },
   { files: /^clusters\/crashes$/, once: "all", everywhere: "all" },
   { files: /^clusters\/(?:pauses|disks|misconfigurations)$/, once: "all", everywhere: "long" },
   { files: /^clusters\//, once: "all" },
@@ -153,13 +154,32 @@ const ofExecutables = /^program\/(?:server|plugins|console-page|process|data-dir
 const ofReleasedExecutable = /^program\/(?:hostile-.*|memory-limit|large-lists|shortage|hanging-disk)$|^clusters\/crashes$/;
 
 /** These tests start `consul` on all three runtimes at once. */
-const mixesRuntimes = /^(?:history\/(?:proconsul|upgrade)|soak\/short-run)$/;
+const mixesRuntimes = /^(?:history\/(?:proconsul|upgrade)|soak\/short-run|clusters\/runtimes)$/;
 
 /** These tests download packages, possibly through a proxy with a private certificate authority. */
 const downloads =
   /^(?:targets|kubernetes|systems)\/|^docs\/(?:readme|examples|frameworks)$|^program\/(?:package|plugin-examples)$|docs-site$|workerd$/;
 
 const defaultGates = ["types", "lint", "style"];
+
+/**
+ * The jobs of --all that CI runs for every commit. They are chosen by how often a fix of the product
+ * came with a change to their file, for their time. docs/internals/testing.md has the time limit.
+ */
+const ciTests = [
+  // Servers on Node, Bun and Deno in one cluster, and the package as a user installs it.
+  { names: ["clusters/runtimes", "program/package", "targets/launcher", "docs/readme"] },
+  // No acknowledged write is lost.
+  { names: ["clusters/crashes", "clusters/disks", "clusters/cluster", "clusters/upgrade", "program/data-format"] },
+  // The wire protocols work with real Consul.
+  { names: ["interop/serf", "interop/rpc-server", "interop/client-agent", "interop/move-servers"] },
+  // Security.
+  { names: ["threats/callers", "program/tls-init", "embedded/audit", "embedded/agent-tokens"] },
+  // What operators and applications use most.
+  { names: ["clusters/doctor", "program/reload", "program/client-shutdown"] },
+  // The contracts of the ports. The default tier has already run them on Node.
+  { names: ["runtimes/runtimes", "runtimes/tls", "runtimes/storage", "runtimes/http-limits"], runtimes: ["bun", "deno"] },
+];
 
 /**
  * How many seconds one test may take. That is far more than a busy machine needs, because the
@@ -173,15 +193,46 @@ const timeouts = { unit: 120, process: 300, download: 600, long: 3600 };
  * check, or `name` and `tests`, the names of its files such as "core/go/text". Throws if a filter
  * finds nothing.
  */
-export function chooseJobs(tests, { tier, filters, runtime, watch, shard }) {
+export function chooseJobs(tests, options) {
+  const { tier, filters, runtime, shard } = options;
+  const testJobs = tier === "ci" ? ciTestJobs(tests, options) : tierTestJobs(tests, options);
+
+  const idle = filters.find((filter) => !testJobs.some((job) => job.tests.some((test) => matches(test, filter))));
+  if (idle !== undefined) throw new Error(`no test file ${tier === "default" ? "" : "of this tier "}has "${idle}" in its path`);
+
+  const gateJobs = filters.length > 0 ? [] : gatesOf(tier).map((gate) => gateJob(gate, runtime));
+  const all = [...gateJobs, ...testJobs];
+  if (shard.count > all.length) throw new Error(`--shard cannot split ${all.length} jobs into ${shard.count} parts`);
+  // The split comes first, so that it is the same on every machine.
+  return all.filter((job, at) => at % shard.count === shard.index - 1 && isAvailable(job));
+}
+
+const matches = (test, filter) => `tests/${test}.test.ts`.includes(filter);
+const isChosen = (test, filters) => filters.length === 0 || filters.some((filter) => matches(test, filter));
+
+function gatesOf(tier) {
+  if (tier === "default") return defaultGates;
+  return Object.keys(gates).filter((gate) => tier !== "ci" || !defaultGates.includes(gate));
+}
+
+function ciTestJobs(tests, options) {
+  const candidates = tierTestJobs(tests, { ...options, tier: "all", filters: [], runtime: "node" });
+  const titles = ciTests.flatMap(({ names, runtimes = ["node"] }) =>
+    names.flatMap((name) => runtimes.map((runtime) => `${name} (${runtime})`)),
+  );
+  const missing = titles.find((title) => !candidates.some((job) => job.title === title));
+  if (missing !== undefined) throw new Error(`--all has no job "${missing}"; correct ciTests in scripts/testing/tiers.mjs`);
+  return candidates.filter(({ title, name }) => titles.includes(title) && isChosen(name, options.filters));
+}
+
+function tierTestJobs(tests, { tier, filters, runtime, watch }) {
   const rowByTest = new Map(tests.map((test) => [test, rows.findIndex(({ files }) => files.test(test))]));
   const unknown = tests.find((test) => rowByTest.get(test) === -1);
   if (unknown !== undefined) throw new Error(`tests/${unknown}.test.ts is in no tier; add a row to scripts/testing/tiers.mjs`);
   const reaches = (first) => first !== undefined && tiers.indexOf(first) <= tiers.indexOf(tier);
-  const matches = (test, filter) => `tests/${test}.test.ts`.includes(filter);
   const takesAnyTier = filters.length > 0 && tier === "default";
 
-  const chosen = tests.filter((test) => filters.length === 0 || filters.some((filter) => matches(test, filter)));
+  const chosen = tests.filter((test) => isChosen(test, filters));
   const jobs = rows.flatMap(({ once, everywhere, only = runtime, group, runsAlone }, at) => {
     const files = chosen.filter((test) => rowByTest.get(test) === at);
     const isGrouped = group !== undefined && files.length > 1 && !takesAnyTier && !watch;
@@ -192,17 +243,10 @@ export function chooseJobs(tests, { tier, filters, runtime, watch, shard }) {
     const runtimes = reaches(everywhere) ? runtimeNames : [only];
     return suites.flatMap((suite) => [...runtimes.map((name) => testJob(suite, name, tier)), ...executableJobs(suite, tier)]);
   });
-  const idle = filters.find((filter) => !jobs.some((job) => job.tests.some((test) => matches(test, filter))));
-  if (idle !== undefined) throw new Error(`no test file ${takesAnyTier ? "" : "of this tier "}has "${idle}" in its path`);
   // The search for the rarest planted errors needs this many seeds.
   if (tier === "long") for (const { env } of jobs) env.MUTATION_SEEDS = process.env.MUTATION_SEEDS ?? "4000";
   // Single files have the index -1, and so come first.
-  jobs.sort((left, right) => groupOrder.indexOf(left.name) - groupOrder.indexOf(right.name));
-  const gateNames = filters.length > 0 ? [] : tier === "default" ? defaultGates : Object.keys(gates);
-  const all = [...gateNames.map((gate) => gateJob(gate, runtime)), ...jobs];
-  if (shard.count > all.length) throw new Error(`--shard cannot split ${all.length} jobs into ${shard.count} parts`);
-  // The split comes first, so that it is the same on every machine.
-  return all.filter((job, at) => at % shard.count === shard.index - 1 && isAvailable(job));
+  return jobs.sort((left, right) => groupOrder.indexOf(left.name) - groupOrder.indexOf(right.name));
 }
 
 /** Deno downloads the runtime of its executables from its makers, unless DENORT_BIN names it. */

@@ -8,6 +8,7 @@ import {
   readdirSync,
   readFileSync,
   realpathSync,
+  rmSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
@@ -52,11 +53,12 @@ describe("a fresh clone", () => {
       const command = join(temporaryFolder(), "start");
       writeFileSync(command, `#!/bin/sh\nshift\nexec ${typed} "$@"\n`, { mode: 0o755 });
 
-      const agent = await RunningAgent.start({ command, args: [], cwd, env });
+      const agent = await RunningAgent.start({ command, args: [], cwd, env, ready: /In another terminal.*\n/ });
       const consul = (name: string) => run("scripts/consul", [name, `-http-addr=127.0.0.1:${agent.ports.http}`], { cwd, env });
       const page = (await agent.request("GET", "/ui/")).body;
       assert.match(page, /<title>Proconsul/);
-      const suggested = `${/"command":"(.*?)"/.exec(page)?.[1]} members -http-addr=127.0.0.1:${agent.ports.http}`;
+      const suggested = /In another terminal, try: (.*)/.exec(agent.output)?.[1] ?? "";
+      assert.ok(suggested.startsWith(`${/"command":"(.*?)"/.exec(page)?.[1]} members`), "the web UI suggests the same command");
       assert.match((await run("/bin/sh", ["-c", suggested], { cwd, env })).stdout, / alive +server /);
       assert.doesNotMatch(agent.output, /Request finished/);
       assert.match(agent.output, /consul: unpacked \d+ of \d+ packages/);
@@ -208,9 +210,88 @@ describe("scripts/test", () => {
     assert.deepEqual(await resume([], { REWRITE: "other" }), startedOver, "with another variable");
   });
 
-  it("scripts/test stops a hanging test file after TEST_TIMEOUT", async () => {
-    const { code, stdout } = await run("scripts/test", ["core/endless"], { cwd, env: { TEST_TIMEOUT: "1" } });
-    assert.match(stdout, /The job was stopped after 1 s/);
-    assert.equal(code, 1);
+  for (const runtime of ["node", "bun", "deno"])
+    it(`scripts/test on ${runtime} stops a test that blocks its thread after TEST_TIMEOUT, and names it`, async () => {
+      const env = { PATH: `${shellWith(runtime)["PATH"]}:${process.env["PATH"]}`, CONSUL_RUNTIME: runtime, TEST_TIMEOUT: "10" };
+      const { code, stdout } = await run("scripts/test", ["core/endless"], { cwd, env });
+      assert.match(stdout, /FAILED core\/endless \(\w+\): it timed out after 10 s in the test "blocks its thread"/);
+      assert.equal(code, 1);
+    });
+
+  it("the timeout of scripts/test applies to each test, and not to the whole file", async () => {
+    plant("slow", "for (let at = 0; at < 12; at++) it(String(at), () => new Promise((resolve) => setTimeout(resolve, 1000)));");
+    const { stdout } = await run("scripts/test", ["core/slow"], { cwd, env: { TEST_TIMEOUT: "10" } });
+    assert.match(stdout, /\n12 passed, 0 failed\n$/);
+  });
+
+  it("scripts/test --repeat fails if one of the runs fails, and keeps the log of that run", async () => {
+    const marker = JSON.stringify(join(temporaryFolder(), "marker"));
+    plant("once", `it("passes only once", () => writeFileSync(${marker}, "", { flag: "wx" }));`);
+
+    const { code, stdout } = await run("scripts/test", ["core/once", "--repeat", "3"], { cwd });
+    assert.match(`${stdout}${code}`, /\n1 passed, 2 failed\n1$/);
+    const logs = new Set(stdout.match(/\.build\/logs\/\S+\.log/g));
+    assert.equal(logs.size, 2);
+    for (const log of logs) assert.match(readFileSync(join(cwd, log), "utf8"), /EEXIST/);
+
+    const refused = await run("scripts/test", ["core/once", "--repeat", "0"], { cwd });
+    assert.match(refused.stderr, /--repeat takes the number of runs, such as 20, not "0"/);
+  });
+
+  it("scripts/test --failed runs only the jobs that have failed, until they pass", async () => {
+    rmSync(join(cwd, ".build/logs"), { recursive: true, force: true });
+    const summary = async (...args: string[]) => {
+      const { code, stdout, stderr } = await run("scripts/test", args, { cwd });
+      return [code, `${stdout}${stderr}`.trim().split("\n").at(-1)];
+    };
+    plant("rerun-good", 'it("good", () => {});');
+    plant("rerun-bad", 'it("harmless", () => {}); it("bad", () => { throw new Error("planted"); });');
+
+    assert.deepEqual(await summary("rerun-"), [1, "2 passed, 1 failed"]);
+    assert.deepEqual(await summary("rerun-bad", "--name", "harmless"), [0, "1 passed, 0 failed"]);
+    assert.deepEqual(await summary("--failed"), [1, "1 passed, 1 failed"]);
+
+    plant("rerun-bad", 'it("repaired", () => {});');
+    assert.deepEqual(await summary("--failed"), [0, "1 passed, 0 failed"]);
+    assert.deepEqual(await summary("--failed"), [1, "test: --failed has nothing to run: every job that failed has passed since"]);
+  });
+
+  it("scripts/test --coverage tells the lines that ran from those that did not, and counts files that no test loads", async () => {
+    // Without the product's files, the totals are known.
+    const cwd = freshClone();
+    for (const file of readdirSync(cwd, { recursive: true, encoding: "utf8" }))
+      if (/^(?:core|adapters|plugins)\/.*\.tsx?$/.test(file)) rmSync(join(cwd, file));
+    for (const linked of ["node_modules", ".toolchain"]) symlinkSync(join(root, linked), join(cwd, linked));
+    const source = "export function used() {\n  return 1;\n}\nexport function unused() {\n  return 2;\n}\n";
+    for (const name of ["loaded", "not-loaded"]) writeFileSync(join(cwd, `core/${name}.ts`), source);
+    writeFileSync(join(cwd, "core/types-only.ts"), "export interface Shape {\n  readonly sides: number;\n}\n");
+    const test = 'import { used } from "../../core/loaded.ts"; it("covers", () => void used());';
+    writeFileSync(join(cwd, "tests/core/covering.test.ts"), imports + test);
+
+    const { stdout, stderr } = await run("scripts/test", ["core/covering", "--coverage"], { cwd });
+    assert.match(stdout, /\ntotal +25\.0 % of +12 lines .*\n1 passed, 0 failed\n$/s, stderr);
+    const records = readFileSync(join(cwd, ".build/coverage/lcov.info"), "utf8").split("end_of_record");
+    const countsOfReturns = (file: string) => records.find((record) => record.includes(`SF:${file}\n`))?.match(/^DA:[25],\d+$/gm);
+    assert.deepEqual(countsOfReturns("core/loaded.ts"), ["DA:2,1", "DA:5,0"]);
+    assert.deepEqual(countsOfReturns("core/not-loaded.ts"), ["DA:2,0", "DA:5,0"]);
+  });
+
+  it("npm test and scripts/test --ci together run every static check, and no job twice", async () => {
+    const list = async (...args: string[]) => (await run("scripts/test", ["--list", ...args], { cwd })).stdout.trim().split("\n");
+    const checksIn = (jobs: string[]) => jobs.filter((job) => job.startsWith("check ")).sort();
+    const ofCi = [...(await list()), ...(await list("--ci"))];
+    assert.deepEqual(checksIn(ofCi), checksIn(await list("--all")));
+    assert.deepEqual(
+      (await list("--ci")).filter((job) => ofCi.indexOf(job) !== ofCi.lastIndexOf(job)),
+      [],
+    );
+  });
+
+  it("`bun test` lets the tests of several files take longer than Bun's default of five seconds", async () => {
+    for (const name of ["a", "b"])
+      plant(`long-${name}`, 'it("waits", () => new Promise((resolve) => setTimeout(resolve, 5500)));');
+    const { code, stderr } = await run(runtimeProgram("bun"), ["test", "tests/core/long-a", "tests/core/long-b"], { cwd });
+    assert.match(stderr, /2 pass\n/);
+    assert.equal(code, 0);
   });
 });
