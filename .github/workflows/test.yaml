@@ -38,6 +38,13 @@ jobs:
         run: npm test
         env:
           CONSUL_RUNTIME: ${{ matrix.runtime }}
+      - name: Upload the logs of failed jobs
+        if: failure()
+        uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        with:
+          name: logs-${{ matrix.runtime }}-${{ matrix.os }}
+          path: .build/logs
+          include-hidden-files: true
 
   oldest:
     name: the oldest supported Node
@@ -51,9 +58,20 @@ jobs:
         with:
           node-version: "20.16"
       - run: npm test
+      - name: Upload the logs of failed jobs
+        if: failure()
+        uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        with:
+          name: logs-oldest-node
+          path: .build/logs
+          include-hidden-files: true
 
   all:
-    name: all tests on Debian
+    name: all tests on Debian, shard ${{ matrix.shard }}
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4, 5]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     # The tests take Consul from Debian's packages, and create namespaces and mounts as root.
@@ -73,7 +91,14 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: scripts/test --all
+      - run: scripts/test --all --shard ${{ matrix.shard }}/${{ strategy.job-total }}
+      - name: Upload the logs of failed jobs
+        if: failure()
+        uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        with:
+          name: logs-shard-${{ matrix.shard }}
+          path: .build/logs
+          include-hidden-files: true
 
   audit:
     runs-on: ubuntu-latest
