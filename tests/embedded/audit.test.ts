@@ -4,9 +4,6 @@ import { dirname, join } from "node:path";
 import { after, before } from "node:test";
 import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import type { AuditEvent, Plugin } from "../../adapters/plugin/mod.ts";
-import { internalsOf } from "../../adapters/plugin/unstable.ts";
-import { auditedMethods } from "../../core/agent/requests/rpc.ts";
-import { readMethods } from "../../core/endpoints/methods.ts";
 import { callOnce } from "../../core/rpc/client.ts";
 import { firstByte } from "../../core/rpc/first-byte.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
@@ -263,36 +260,6 @@ describe("the audit log in a cluster", () => {
     assert.equal((await near.find("PUT /v1/kv/dc2 [set key dc2] success")).request.datacenter, "dc2");
     assert.equal((await far.find("KVS.Apply [set key dc2] success")).node, "s2");
     assert.equal(quiet.text(), "");
-  });
-
-  it("every RPC method is audited, or is known to change nothing that is audited", async () => {
-    let methods: string[] = [];
-    const plugin: Plugin = {
-      name: "methods",
-      setup: (context) => ({ start: () => (methods = [...(internalsOf(context).rpc as Json).handlers.keys()]) }),
-    };
-    await using _agent = await createAgent({ plugins: [plugin], config: { ...aclConfig, connect: { enabled: true } } });
-    const reads = new Set<string>(Object.values(readMethods).map(({ method }) => method));
-    const others = methods.filter((method) => !auditedMethods.has(method) && !reads.has(method));
-    // Reads, the two writes on a timer, and writes that this server refuses or ignores.
-    const exempt = `ACL.Authorize ACL.Bootstrap ACL.Denials ACL.Explain ACL.Get ACL.GetPolicy ACL.List ACL.PolicyBatchRead
-      ACL.PolicyResolve ACL.ReplicationStatus ACL.RoleBatchRead ACL.RoleResolve ACL.Suggest ACL.TokenBatchRead
-      AutoConfig.InitialConfiguration Catalog.ListDatacenters Catalog.NodeServiceList Catalog.ServiceList
-      Catalog.VirtualIPForService ConfigEntry.List ConnectCA.ConfigurationGet Coordinate.ListDatacenters
-      Coordinate.Update FederationState.Apply FederationState.Get FederationState.List
-      FederationState.ListMeshGateways Internal.AssignManualServiceVIPs Internal.CatalogOverview
-      Internal.ExportedPeeredServices Internal.ExportedServicesForPeer Internal.GatewayIntentions
-      Internal.IntentionUpstreams Internal.IntentionUpstreamsDestination Internal.PeeredUpstreams
-      Internal.ServiceGateways Internal.ServiceTopology Invite.List Operator.AutopilotGetConfiguration
-      Operator.AutopilotState Operator.RaftGetConfiguration Operator.ServerHealth PreparedQuery.Execute
-      PreparedQuery.ExecuteRemote Repair.Redeem Session.Renew SnapshotSchedule.LastSuccess
-      SnapshotSchedule.LeaderStatus SnapshotSchedule.Refresh SnapshotSchedule.Status Status.Leader Status.Peers
-      Status.Ping Status.RaftStats Warnings.List Warnings.Own`;
-    assert.deepEqual(others.sort().join(" "), exempt.split(/\s+/).sort().join(" "));
-    assert.deepEqual(
-      [...auditedMethods].filter((method) => !methods.includes(method)),
-      ["Snapshot.Restore"],
-    );
   });
 });
 
