@@ -19,9 +19,9 @@ export function stopAllJobs() {
 }
 
 /**
- * Runs `command`, and resolves with `{ status, output, seconds, timeout }`. The status is null if it
- * could not start, or was killed. If one of its tests takes longer than `timeoutSeconds`, the job is
- * killed, and `timeout` is a message that names the test. Processes that it leaves behind are
+ * Runs `command`, and resolves with `{ status, output, seconds, timeout }`. The status is null if
+ * it could not start, or was killed. If one of its tests takes longer than `timeoutSeconds`, the
+ * job is killed, and `timeout` is a message that names the test. Processes that it leaves are
  * killed. `onOutput` gets each piece of its standard output and standard error.
  */
 export function runJob({ command: [program, ...args], env, timeoutSeconds }, onOutput = () => {}) {

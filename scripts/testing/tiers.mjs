@@ -163,8 +163,8 @@ const downloads =
 const defaultGates = ["types", "lint", "style"];
 
 /**
- * The jobs of --all that CI runs for every commit. They are chosen by how often a fix of the product
- * came with a change to their file, for their time. docs/internals/testing.md has the time limit.
+ * The jobs of --all that CI runs for every commit. They are chosen by how many fixes of the product
+ * came with a change to their file. docs/internals/testing.md has the time limit.
  */
 const ciTests = [
   // Servers on Node, Bun and Deno in one cluster, and the package as a user installs it.

@@ -1,7 +1,7 @@
 /**
  * Tells scripts/test when each test starts and ends, so that it can stop a test that hangs. A timer
- * in this process could not do that for a test that blocks the thread. Every bundle of tests imports
- * this file first, and scripts/testing/timeout.mjs reads the log.
+ * in this process could not do that for a test that blocks the thread. Every bundle of tests
+ * imports this file first, and scripts/testing/timeout.mjs reads the log.
  */
 import { openSync, writeSync } from "node:fs";
 import { afterEach, beforeEach } from "node:test";
