@@ -18,7 +18,11 @@ const keys = {
 const cancel = new AbortController().signal;
 const xml = (message: string) => `<Error><Code>AccessDenied</Code><Message>${message}</Message><Request>all</Request></Error>`;
 
-async function bucket(test: TestContext, respond: (headers: IncomingHttpHeaders, line: string) => readonly [number, string]) {
+async function bucket(
+  test: TestContext,
+  respond: (headers: IncomingHttpHeaders, line: string) => readonly [number, string],
+  more = {},
+) {
   const server = createServer((request, response) => {
     const [status, body] = respond(request.headers, `${request.method} ${request.url}`);
     request.resume().on("end", () => response.writeHead(status, { connection: "close" }).end(body));
@@ -26,7 +30,7 @@ async function bucket(test: TestContext, respond: (headers: IncomingHttpHeaders,
   await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
   test.after(() => void server.close());
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const settings = parseSettings({ path: "s3://backups", s3: { endpoint, ...keys } }) as Settings;
+  const settings = parseSettings({ path: "s3://backups", s3: { endpoint, ...keys, ...more } }) as Settings;
   return s3Target({ runtime: createRuntime({}), extensions: () => [] }, settings);
 }
 
@@ -42,6 +46,22 @@ describe("the S3 target", () => {
     assert.equal(seen["content-md5"], createHash("md5").update(content).digest("base64"));
     assert.equal(seen["x-amz-content-sha256"], createHash("sha256").update(content).digest("hex"));
   });
+
+  for (const [settings, encryption] of [
+    [{ server_side_encryption: true }, "AES256"],
+    [{ enable_kms: true }, "aws:kms"],
+    [{ server_side_encryption: false, enable_kms: false }, undefined],
+  ] as const)
+    it(`the S3 snapshot target with ${JSON.stringify(settings)} asks for ${encryption ?? "no"} encryption`, async (test) => {
+      let seen: IncomingHttpHeaders = {};
+      const respond = (headers: IncomingHttpHeaders) => {
+        seen = headers;
+        return [200, ""] as const;
+      };
+      const target = await bucket(test, respond, settings);
+      await target.write("a.snap", piecesOf(utf8("a")), cancel);
+      assert.equal(seen["x-amz-server-side-encryption"], encryption);
+    });
 
   it("the S3 snapshot target fails a multipart upload whose completion has an error behind the status 200", async (test) => {
     const lines: string[] = [];
