@@ -55,7 +55,7 @@ describe("the settings of DNS", () => {
     }
   });
 
-  itForEach(
+  itForEach<readonly string[] | string>(
     (response) => `a client agent that has lost its servers 3 s ago responds to a known DNS query with ${response}`,
     [
       ["", ["10.0.0.1"]],

@@ -175,7 +175,7 @@ export class SimulatedAgent {
     const socket = await this.host.runtime.datagrams.bind({ host: "0.0.0.0", port: 0 }, ({ payload }) => onResponse(payload));
     socket.send({ host: this.host.address, port: 8600 }, query);
 
-    const { rcode, answers = [] } = dnsPacket.decode(Buffer.from(await response)) as dnsPacket.Packet & { rcode: string };
+    const { rcode, answers = [] } = dnsPacket.decode(Buffer.from(await response)) as dnsPacket.DecodedPacket & { rcode: string };
     await socket.close();
     return rcode === "NOERROR" ? answers.map((answer) => ("data" in answer ? String(answer.data) : "")).sort() : rcode;
   }
