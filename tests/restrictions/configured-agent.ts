@@ -1,4 +1,4 @@
-/** A whole agent that reads its settings as `consul agent` does, and can be reloaded and restarted. */
+/** A whole agent that reads its settings as `consul agent` does. It can reload and restart. */
 import { withPluginDefaults } from "../../adapters/compose/config-defaults.ts";
 import { openAgent } from "../../adapters/compose/open-agent.ts";
 import { loadBuiltInPlugins } from "../../adapters/compose/presets.ts";
@@ -46,7 +46,7 @@ export async function assertCases<Observed>(cases: Cases<Observed>, observe: (se
     assert.deepEqual({ settings, observed: await observe(settings) }, { settings, observed: expected });
 }
 
-/** Replaces the configuration files of `host`. Returns the sources that name them, and the flags. */
+/** Replaces the configuration files of `host`. Returns them with the flags as sources. */
 export async function writeSettings(host: FakeHost, settings: Settings): Promise<ConfigSources> {
   for (const name of await host.readDirectory(configDirectory)) await host.removeFile(`${configDirectory}/${name}`);
 

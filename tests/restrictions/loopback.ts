@@ -33,7 +33,7 @@ const rootsDirectory = temporaryFolder();
 const rootsFile = join(rootsDirectory, "foreign.pem");
 writeFileSync(rootsFile, foreign.ca);
 
-/** This machine trusts only the foreign CA, so a fallback to the system's roots does not go unseen. */
+/** The machine trusts only the foreign CA, so tests notice a fallback to the system's roots. */
 function createMachine() {
   return withVariables({ SSL_CERT_FILE: rootsFile, SSL_CERT_DIR: rootsDirectory }, () => createRuntime({ logSink() {} }));
 }

@@ -26,7 +26,7 @@ describe("a `follow` replica", () => {
       const follow = (selection: string) =>
         `follow { address = "https://${origin.host.address}" token = "${secret}" ${selection} }`;
 
-      // With more than four prefixes, the replica fetches their common prefix, and filters by itself.
+      // With more than four prefixes, the replica fetches their common prefix and filters it.
       const replica = await simulation.startServer(
         follow('kv_prefixes = ["a/", "b/", "c/", "d/", "hidden/"] services = ["web", "hidden"]'),
       );

@@ -1,4 +1,4 @@
-/** The fields of a check that decide whom it trusts, in a file, from the API, and after a restart. */
+/** Whom a check trusts, if it comes from a file, from the API or from the data directory. */
 import { formatAddress } from "../../core/ports/mod.ts";
 import { text, utf8 } from "../../core/values/bytes.ts";
 import { assert, type Cleanup, describe, itWithCleanup } from "../support/harness.ts";
