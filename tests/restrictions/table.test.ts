@@ -1,0 +1,23 @@
+/** Keeps the tables of docs/internals/restrictions.md and their tests together. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { assert, describe, it } from "../support/harness.ts";
+import { root } from "../support/system.ts";
+
+const page = readFileSync(join(root, "docs/internals/restrictions.md"), "utf8");
+const rows = page.split("\n").filter((line) => line.startsWith("| ") && !line.startsWith("| restriction |"));
+const testsCitedIn = (text: string): string[] => text.match(/(?<=`tests\/)[^`]+(?=\.test\.ts`)/g) ?? [];
+
+describe("the list of restrictions", () => {
+  it("every row of restrictions.md cites a test", () => {
+    assert.ok(rows.length > 0);
+    for (const row of rows) assert.notDeepEqual(testsCitedIn(row), [], row);
+  });
+
+  // `scripts/check style` verifies that the files exist.
+  it("`npm test` runs every test file that restrictions.md cites", async () => {
+    const { firstTierOf } = await import(pathToFileURL(join(root, "scripts/testing/tiers.mjs")).href);
+    for (const test of testsCitedIn(page)) assert.equal(firstTierOf(test), "default", test);
+  });
+});
