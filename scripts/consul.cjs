@@ -6,15 +6,14 @@
 //   CONSUL_AS_BUILT=1              uses the last build, even if files have changed since
 const { existsSync } = require("node:fs");
 const { join } = require("node:path");
-const { chosenRuntime, isBuildStale, root, thisRuntime } = require("./setup/clone.cjs");
+const { chosenRuntime, isStale, root, thisRuntime } = require("./setup/clone.cjs");
 
 // scripts/consul has hidden this variable from Node. The program reads that file when it needs TLS.
 if (process.env.CONSUL_EXTRA_CA_CERTS) process.env.NODE_EXTRA_CA_CERTS = process.env.CONSUL_EXTRA_CA_CERTS;
 delete process.env.CONSUL_EXTRA_CA_CERTS;
 
 const args = process.argv.slice(2);
-const followsEdits = !process.env.CONSUL_AS_BUILT && existsSync(join(root, ".git"));
-const isBuilt = followsEdits ? !isBuildStale() : existsSync(join(root, "dist/.built"));
+const isBuilt = process.env.CONSUL_AS_BUILT ? existsSync(join(root, "dist/.built")) : !isStale("dist/.built");
 
 // After `npm start`, no `consul` is in PATH. The web UI shows this in its commands instead.
 const isDevAgent = args[0] === "agent" && args[1] === "-dev";

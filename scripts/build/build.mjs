@@ -2,6 +2,7 @@
 import { isAscii } from "node:buffer";
 import { chmodSync, existsSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
+import { libraryEntries } from "../packaging/manifest.mjs";
 import { filesBelow, root } from "../setup/process.mjs";
 import { build, bundledFiles } from "./bundle.mjs";
 import { common, trimBarrels } from "./options.mjs";
@@ -37,8 +38,7 @@ for (const runtime of ["node", "bun", "deno"]) {
 }
 // The other entries of the package are the same for all runtimes. All entries share chunks. So
 // there is one class AgentError and one `httpRoutes`, whichever entry they are imported from.
-const { exports } = JSON.parse(readFileSync("package.json", "utf8"));
-for (const { types, default: built } of Object.values(exports)) entryPoints[basename(built, ".mjs")] ??= types;
+for (const { source, imported } of libraryEntries()) entryPoints[basename(imported.default, ".mjs")] ??= source;
 // Builds into another folder first, and then moves it. A program that starts in the meantime
 // finds either the complete old build or the complete new one.
 const stampedBefore = Date.now() / 1000;
@@ -104,6 +104,14 @@ await build({
   minifySyntax: true,
   minifyWhitespace: true,
 });
+// For all other entries, `require` loads the ES module, which works from Node 20.19 and 22.12 on.
+for (const { required } of libraryEntries()) {
+  const { types, ...modules } = required;
+  for (const name of Object.values(modules).map((file) => basename(file, ".cjs"))) {
+    const wrapper = join(outdir, `${name}.cjs`);
+    if (!existsSync(wrapper)) writeFileSync(wrapper, `module.exports = require("./${name}.mjs");\n`);
+  }
+}
 const nodeFlags = ["adapters/node/launcher/node-flags.ts"];
 await build({ ...common, entryPoints: nodeFlags, outdir, splitting: false, banner: {} });
 await build({
@@ -116,6 +124,7 @@ await build({
   banner: { js: "#!/usr/bin/env node" },
 });
 chmodSync(join(outdir, "consul.cjs"), 0o755);
+writeFileSync(join(outdir, "consul.d.cts"), "export {};\n");
 // The entry for Bun whose processes are called "consul agent".
 writeFileSync(join(outdir, "consul"), '// @bun\nimport "./consul.cjs";\n');
 // Bun gets these instead of the settings in the current folder. Windows has no /dev/null.
@@ -124,7 +133,8 @@ writeFileSync(join(outdir, ".empty.json"), "{}");
 // The licence notices and the SBOM are made from this list.
 writeFileSync(join(outdir, ".bundled"), [...bundledFiles].filter(existsSync).join("\n"));
 const below = (folder) => [folder, ...filesBelow(folder).map((name) => `${folder}/${name}`)];
-const sources = [...["core", "adapters", "plugins", "scripts/build"].flatMap(below), "package.json", "package-lock.json"];
+const settings = ["package.json", "package-lock.json", "tsconfig.json"];
+const sources = [...["core", "adapters", "plugins", "scripts/build"].flatMap(below), ...settings];
 // Some editors lock a file with a symbolic link that leads nowhere.
 writeFileSync(join(outdir, ".built"), sources.filter(existsSync).join("\n"));
 // A file that changed during the build must count as newer than the build.

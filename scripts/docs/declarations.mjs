@@ -1,6 +1,6 @@
 // Reads the public API of the package with the TypeScript compiler.
-import { readFileSync } from "node:fs";
 import { relative, resolve } from "node:path";
+import { libraryEntries, readManifest } from "../packaging/manifest.mjs";
 import { portablePath } from "../setup/process.mjs";
 import { ts } from "./typescript.mjs";
 
@@ -17,10 +17,10 @@ export function readEntries() {
 }
 
 function compileEntries() {
-  const { name, exports } = JSON.parse(readFileSync("package.json", "utf8"));
+  const { name } = readManifest();
   const { config } = ts.readConfigFile("tsconfig.json", ts.sys.readFile);
   const { options } = ts.convertCompilerOptionsFromJson(config.compilerOptions, resolve("."));
-  const files = Object.values(exports).map(({ types }) => resolve(types));
+  const files = libraryEntries().map(({ source }) => resolve(source));
   const program = ts.createProgram(files, options);
   const checker = program.getTypeChecker();
   const known = new Map();
@@ -29,10 +29,15 @@ function compileEntries() {
     if (!known.has(symbol)) known.set(symbol, describe(symbol, checker, declared));
     return known.get(symbol);
   };
-  return Object.keys(exports).map((path, at) => {
+  return libraryEntries().map(({ subpath }, at) => {
     const source = program.getSourceFile(files[at]);
     const groups = exportGroups(source, checker).map((group) => ({ ...group, exports: group.exports.map(declared) }));
-    return { name: name + path.slice(1), source, comment: withoutMarks(/^\/\*\*.*?\*\//s.exec(source.text)?.[0] ?? ""), groups };
+    return {
+      name: name + subpath.slice(1),
+      source,
+      comment: withoutMarks(/^\/\*\*.*?\*\//s.exec(source.text)?.[0] ?? ""),
+      groups,
+    };
   });
 }
 

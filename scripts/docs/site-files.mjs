@@ -3,6 +3,7 @@
 // a source file a page that shows it. The index of the whole site is home.md.
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { posix } from "node:path";
+import { rootDocuments } from "../gates/sources.mjs";
 import { filesBelow } from "../setup/process.mjs";
 
 const { basename, dirname, extname, join, relative } = posix;
@@ -21,7 +22,7 @@ const codeOrLink = /^ *```.*?^ *```|`[^`]*`|(\]\(|^\[[^\]\n]+\]: +)([^)\s]+)/gms
 
 /** Returns the content of each file by its path in the site's sources. Throws on dead links. */
 export function collectFiles() {
-  const documents = [...readdirSync("."), ...filesBelow("docs").map((name) => join("docs", name))];
+  const documents = [...rootDocuments(), ...filesBelow("docs").map((name) => join("docs", name))];
   const wanted = new Set(documents.filter((path) => path.endsWith(".md") && !path.includes("node_modules"))).add(homePage);
   const files = new Map();
   const dead = [];

@@ -1,4 +1,4 @@
-import { chmodSync, copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, copyFileSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { run } from "../setup/process.mjs";
@@ -63,5 +63,6 @@ export async function buildWithNode({ target, scratch, output }) {
 
 function koffiFor(target) {
   const [, processor, system = "linux"] = target.split("-");
-  return resolve(`node_modules/@koromix/koffi-linux-${processor}/${system}_${processor}/koffi.node`);
+  // Every package manager puts the dependencies of a package beside its real directory.
+  return resolve(realpathSync("node_modules/koffi"), `../@koromix/koffi-linux-${processor}/${system}_${processor}/koffi.node`);
 }

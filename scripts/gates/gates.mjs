@@ -3,12 +3,13 @@
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
+import { sourceCondition } from "../packaging/manifest.mjs";
 import { run as runProgram } from "../setup/process.mjs";
 import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
 import { installTool } from "../setup/tools.mjs";
 import { plantedWideComment, wideProse } from "./comments.mjs";
 import { undocumentedMembers, writeExamples } from "./docstrings.mjs";
-import { read, sources } from "./sources.mjs";
+import { read, rootDocuments, sources } from "./sources.mjs";
 import { missingNames, missingPaths, plantedDiagram, plantedMissingName, plantedMissingPath, wrongLayers } from "./structure.mjs";
 import { importsByPath, plantedPath } from "./text.mjs";
 import { plantedVersion, staleVersions, versionedFiles } from "./version.mjs";
@@ -19,7 +20,6 @@ const importLinter = async (name) => join(await installTool("import-linters"), "
 
 const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
 const everything = () => [...program(), ...sources(["tests", "playground", "scripts", "deploy", ".ci"])];
-const rootDocuments = () => readdirSync(".").filter((name) => name.endsWith(".md"));
 const documents = () => [...sources(["docs", "examples"], /\.md$/), ...[...rootDocuments(), "tests/README.md"].map(read)];
 const prose = () => [...documents(), ...everything().filter(({ file }) => /\.(?:tsx?|mjs|cjs)$|\/[a-z-]+$/.test(file))];
 
@@ -82,7 +82,7 @@ export const gates = {
     async "the sources pass deno check"() {
       // Without these, Deno would also check what other jobs are writing into .build.
       const folders = ["core", "adapters", "plugins", "playground", "tests"];
-      return run([await runtimePath("deno"), "check", "--quiet", ...folders]);
+      return run([await runtimePath("deno"), "check", "--quiet", `--conditions=${sourceCondition}`, ...folders]);
     },
     async "the sources pass deno lint"() {
       return run([await runtimePath("deno"), "lint", "--quiet"]);
@@ -98,12 +98,12 @@ function checkTypes(project) {
 
 const staleReference = async (part) => (await import("../docs/reference.mjs")).staleFiles(part);
 
-/** Both tools read the tarball, because its manifest is not the package.json of the clone. */
+/** Both tools read the tarball, so that they see only the files that users get. */
 async function lintPackage() {
   const tools = join(await installTool("package-linters"), "node_modules/.bin");
   const folder = mkdtempSync(join(tmpdir(), "proconsul-"));
   try {
-    const failures = run(scriptCommand("scripts/packaging/package.mjs", folder));
+    const failures = run(["npm", "pack", "--pack-destination", folder]);
     if (failures.length > 0) return failures;
     const tarball = join(folder, readdirSync(folder)[0]);
     return [

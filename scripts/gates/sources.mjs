@@ -1,6 +1,7 @@
 // Reads the project's own text, for gates that look at it.
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
+import { noticesFile } from "../packaging/manifest.mjs";
 import { portablePath } from "../setup/process.mjs";
 
 /** The paths of all files below the folders whose name matches, except in node_modules. */
@@ -15,5 +16,8 @@ export function sourcePaths(folders, name = /./) {
 
 /** The files of `sourcePaths`, with their text. */
 export const sources = (folders, name) => sourcePaths(folders, name).map(read);
+
+/** The Markdown files at the root of the clone, except the one that the build writes. */
+export const rootDocuments = () => readdirSync(".").filter((name) => name.endsWith(".md") && name !== noticesFile);
 
 export const read = (file) => ({ file, text: readFileSync(file, "utf8") });

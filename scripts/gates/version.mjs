@@ -1,6 +1,5 @@
 // package.json is the source of the version. This file knows where the copies are.
-import { readdirSync } from "node:fs";
-import { read, sources } from "./sources.mjs";
+import { read, rootDocuments, sources } from "./sources.mjs";
 
 const number = String.raw`\d+\.\d+\.\d+(?:[-~](?:alpha|beta|rc)\.?\d+)?`;
 
@@ -17,6 +16,7 @@ const beforeCopy = [
   "版本为 ",
 ];
 const copy = new RegExp(`(?<=${beforeCopy.join("|")})${number}`, "g");
+const distTag = /(?<="publishConfig": \{\s*"tag": ")\w+/;
 
 export const plantedVersion = "npm install ./proconsul-0.0.1.tgz";
 
@@ -27,15 +27,18 @@ export const debianVersion = (version) => version.replace("-", "~");
 
 /** All files that may have a copy. The changelog is about earlier releases, too. */
 export function versionedFiles() {
-  const top = readdirSync(".").filter((name) => name.endsWith(".md") && name !== "CHANGELOG.md");
-  const code = ["package-lock.json", "deno.json", "core/version.ts", "deploy/helm/Chart.yaml", "tests/cases/cli/agent.txt"];
+  const top = rootDocuments().filter((name) => name !== "CHANGELOG.md");
+  const manifests = ["package.json", "package-lock.json", "deno.json"];
+  const code = [...manifests, "core/version.ts", "deploy/helm/Chart.yaml", "tests/cases/cli/agent.txt"];
   return [...[...code, ...top].map(read), ...sources(["docs", "examples"], /\.(?:md|json|yaml)$/)];
 }
 
 export function withCurrentVersion(text) {
   const version = currentVersion();
   // Only the Debian package has an underscore in its name.
-  return text.replace(copy, (_, at) => (text[at - 1] === "_" ? debianVersion(version) : version));
+  const updated = text.replace(copy, (_, at) => (text[at - 1] === "_" ? debianVersion(version) : version));
+  // With "latest", `npm publish` would make a prerelease the version that everyone installs.
+  return updated.replace(distTag, version.includes("-") ? "next" : "latest");
 }
 
 export function staleVersions({ file, text }) {

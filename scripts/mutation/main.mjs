@@ -91,7 +91,7 @@ function strykerOptions({ mutants, tests, concurrency, reportPath }) {
     coverageAnalysis: "perTest",
     dryRunTimeoutMinutes: runMinutesMax,
     timeoutMS: runMinutesMax * 60_000,
-    ignorePatterns: ["/.build", "/dist", "/.toolchain/deno-cache"],
+    ignorePatterns: ["/.build", "/dist", "/types", "/.toolchain/deno-cache"],
     tempDirName: ".build/mutation/sandboxes",
     cleanTempDir: "always",
     disableTypeChecks: false,

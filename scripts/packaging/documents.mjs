@@ -1,9 +1,9 @@
-// The documents that every package carries. They keep their paths, so that their links work there.
+// The documents that the server packages carry. They keep their paths, so that their links work.
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path/posix";
 
 /** Tools leave such files in the folders of examples. */
-const isLeftover = (name) => name.startsWith(".") || name === "node_modules";
+export const isLeftover = (name) => name.startsWith(".") || name === "node_modules";
 
 /**
  * Returns the paths of the README, of the examples, and of all files that they reach by links.

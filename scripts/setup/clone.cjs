@@ -15,20 +15,20 @@ function chosenRuntime() {
   return named || (/^(bun|deno)\//.exec(packageManager)?.[1] ?? thisRuntime);
 }
 
-/** True if dist/ is missing, or older than one of the files and folders that dist/.built lists. */
-function isBuildStale() {
+/** True if a build's stamp file is missing, or older than one of the paths that it lists. */
+function isStale(stamp) {
   // Deno's imitation of node:fs takes three times as long.
   const modified = (path) => (globalThis.Deno ?? fs).statSync(`${root}/${path}`).mtime.getTime();
   try {
-    const built = modified("dist/.built");
+    const built = modified(stamp);
     const now = Date.now();
     // A file that is dated in the future would cause a build at every command.
     const isNewer = (time) => time > built && time <= now + 1;
-    return fs.readFileSync(`${root}/dist/.built`, "utf8").split("\n").map(modified).some(isNewer);
+    return fs.readFileSync(`${root}/${stamp}`, "utf8").split("\n").map(modified).some(isNewer);
   } catch (error) {
     if (error.code === "ENOENT") return true;
     throw error;
   }
 }
 
-module.exports = { chosenRuntime, isBuildStale, root, runtimeNames, thisRuntime };
+module.exports = { chosenRuntime, isStale, root, runtimeNames, thisRuntime };

@@ -2,46 +2,57 @@
 //
 // A package manager removes from node_modules whatever it was not asked for. So it works in an
 // empty folder, and only packages that are missing or have another version are moved from there.
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, posix } from "node:path";
+import { directDependencies, lockFileFor } from "./dependencies.mjs";
 import { withLock } from "./lock.mjs";
 import { findProgram, root, run, runAsync, thisRuntime } from "./process.mjs";
 import { restartScript } from "./runtimes.mjs";
 
 const modules = join(root, "node_modules");
+const esbuildProgram = `@esbuild/${process.platform}-${process.arch}`;
 const progressMillis = 3000;
 const readJson = (file) => JSON.parse(readFileSync(file, "utf8"));
 
+/** npm passes its own flags on to scripts, as in `npm publish --dry-run` and `npm install -g`. */
+const npmDefaults = ["--dry-run=false", "--global=false", "--location=project", "--package-lock=true", "--include=optional"];
+
 /** None runs install scripts: every native program that we use comes as a package of its own. */
 const installers = {
-  node: (dev) => ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", dev ? "--include=dev" : "--omit=dev"],
-  bun: (dev) => [process.execPath, "install", "--ignore-scripts", "--linker=hoisted", ...(dev ? [] : ["--production"])],
-  deno: () => [process.execPath, "install", "--node-modules-dir=manual", "--node-modules-linker=hoisted"],
+  node: ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix=.", "--install-strategy=hoisted", ...npmDefaults],
+  bun: [process.execPath, "install", "--ignore-scripts", "--linker=hoisted"],
+  deno: [process.execPath, "install", "--node-modules-dir=manual", "--node-modules-linker=hoisted"],
 };
 
 /**
- * Installs what the build needs and, with `dev`, what checks and tests need. On Bun and Deno, an
- * installation restarts the calling script, because they find no package that came after their
- * start. So call this before anything that must happen only once.
+ * Installs what the program's build needs. `packaging` adds what the npm package's build needs, and
+ * `dev` adds all other packages. On Bun and Deno, an installation restarts the calling script,
+ * because they find no package that came after their start. So call this before anything that must
+ * happen only once.
  */
-export async function installPackages({ dev }) {
-  if (isInstalled(dev)) return;
+export async function installPackages({ dev = false, packaging = false }) {
+  const dependencies = directDependencies(readJson(join(root, "package.json")), { dev, packaging });
+  if (isInstalled(dependencies)) return;
   await withLock("packages", async () => {
-    if (isInstalled(dev)) return;
+    if (isInstalled(dependencies)) return;
     if (thisRuntime === "node" && findProgram("npm") === undefined)
       throw new Error("npm is needed to install the packages; it comes with Node.js");
     const staging = join(root, ".toolchain/install");
     rmSync(staging, { recursive: true, force: true });
     mkdirSync(staging);
-    writeManifests(staging, dev);
+    const lock = lockFileFor(dependencies, readJson(join(root, "package-lock.json")));
+    writeProject(staging, lock);
     // The cache is in the same folder, so that nothing is written outside of the clone.
     const cache = join(staging, "cache");
     const env = { ...process.env, npm_config_cache: cache, BUN_INSTALL_CACHE_DIR: cache, DENO_DIR: cache };
-    const [command, ...args] = installers[thisRuntime](dev);
-    await withProgress(staging, requiredPaths(dev), () => runAsync(command, args, { cwd: staging, env }));
-    moveMissing(join(staging, "node_modules"));
+    // npm rejects this flag of `npm install -g` in a project.
+    delete env.npm_config_allow_scripts;
+    const [command, ...args] = installers[thisRuntime];
+    await withProgress(staging, requiredPaths(lock), () => runAsync(command, args, { cwd: staging, env }));
+    moveMissing(join(staging, "node_modules"), dependencies);
     rmSync(staging, { recursive: true, force: true });
-    if (!isInstalled(dev)) throw new Error(`${thisRuntime} has not installed every package; try again with another runtime`);
+    if (!isInstalled(dependencies))
+      throw new Error(`${thisRuntime} has not installed every package; try again with another runtime`);
   });
   if (thisRuntime !== "node") await restartScript(thisRuntime);
 }
@@ -60,25 +71,27 @@ async function withProgress(staging, paths, install) {
   report();
 }
 
-/** The directories that an installation must have, relative to the clone. */
-function requiredPaths(dev) {
-  const needed = Object.entries(readJson(join(root, "package-lock.json")).packages).filter(
-    ([path, entry]) =>
-      path.lastIndexOf("node_modules/") === 0 && !(entry.optional || entry.devOptional || entry.peer) && (dev || !entry.dev),
-  );
-  // The last one is missing in a node_modules that was copied from another kind of machine.
-  return [...needed.map(([path]) => path), `node_modules/@esbuild/${process.platform}-${process.arch}`];
+/** The directories at the top of node_modules that an installation will have. */
+function requiredPaths(lock) {
+  const isRequired = (path) => path.lastIndexOf("node_modules/") === 0 && !lock.packages[path].optional;
+  return [...Object.keys(lock.packages).filter(isRequired), `node_modules/${esbuildProgram}`];
 }
 
-/** True if no package is missing, and each direct dependency has its pinned version. */
-function isInstalled(dev) {
-  if (!requiredPaths(dev).every((path) => existsSync(join(root, path)))) return false;
-  const { dependencies, devDependencies } = readJson(join(root, "package.json"));
-  return Object.entries({ ...dependencies, ...(dev ? devDependencies : {}) }).every(([name, pinned]) => {
+/**
+ * True if each direct dependency has its pinned version. The place of indirect ones depends on the
+ * package manager: pnpm, and Bun's isolated linker, keep them out of the top of node_modules.
+ */
+function isInstalled(dependencies) {
+  const hasVersion = ([name, pinned]) => {
     const version = versionOf(join(modules, name));
     // `npm install NAME` writes a range, which only a package manager can judge.
     return version !== undefined && (version === pinned || !/^\d/.test(pinned));
-  });
+  };
+  if (!Object.entries(dependencies).every(hasVersion)) return false;
+
+  // This package is missing in a node_modules that was copied from another kind of machine.
+  const besideEsbuild = dirname(realpathSync(join(modules, "esbuild")));
+  return [besideEsbuild, modules].some((folder) => existsSync(join(folder, esbuildProgram)));
 }
 
 function versionOf(folder) {
@@ -87,17 +100,8 @@ function versionOf(folder) {
 }
 
 /** Bun and Deno take their versions and checksums from npm's lock file, too. */
-function writeManifests(staging, dev) {
-  const [manifest, lock] = ["package.json", "package-lock.json"].map((file) => readJson(join(root, file)));
-  if (thisRuntime === "deno" && !dev) {
-    // Deno 2.9 installs all of a lock file despite --prod.
-    for (const [path, entry] of Object.entries(lock.packages)) if (entry.dev) delete lock.packages[path];
-    manifest.devDependencies = lock.packages[""].devDependencies = {};
-  }
-  // The rest of the manifest makes Deno look for files that are not in this folder.
-  const { name, version, dependencies, devDependencies, optionalDependencies } = manifest;
-  const needs = { name, version, dependencies, devDependencies, optionalDependencies };
-  writeFileSync(join(staging, "package.json"), JSON.stringify(needs));
+function writeProject(staging, lock) {
+  writeFileSync(join(staging, "package.json"), JSON.stringify(lock.packages[""]));
   if (thisRuntime === "node") addTarballUrls(lock, staging);
   writeFileSync(join(staging, "package-lock.json"), JSON.stringify(lock));
 }
@@ -120,12 +124,11 @@ function addTarballUrls(lock, cwd) {
   }
 }
 
-function moveMissing(staged) {
+function moveMissing(staged, dependencies) {
   const inside = (folder) => readdirSync(join(staged, folder)).map((name) => posix.join(folder, name));
   const packages = inside(".").flatMap((name) => (name.startsWith("@") ? inside(name) : name.startsWith(".") ? [] : name));
-  const { dependencies, devDependencies } = readJson(join(root, "package.json"));
   // Direct dependencies go last, so that an interrupted installation is not taken for a whole one.
-  const isDirect = (name) => name in dependencies || name in devDependencies;
+  const isDirect = (name) => name in dependencies;
   const missing = packages
     .filter((name) => versionOf(join(modules, name)) !== versionOf(join(staged, name)))
     .sort((left, right) => isDirect(left) - isDirect(right));

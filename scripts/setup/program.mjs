@@ -1,5 +1,5 @@
 // Builds dist/ if it is missing or older than its sources.
-import { isBuildStale } from "./clone.cjs";
+import { isStale } from "./clone.cjs";
 import { withLock } from "./lock.mjs";
 import { installPackages } from "./packages.mjs";
 import { root, run } from "./process.mjs";
@@ -10,7 +10,7 @@ export async function prepareProgram(runtime) {
   await runtimePath(runtime);
   await installPackages({ dev: false });
   await withLock("build", () => {
-    if (!isBuildStale()) return;
+    if (!isStale("dist/.built")) return;
     console.error("consul: building...");
     const [command, ...args] = scriptCommand("scripts/build/build.mjs");
     run(command, args, { cwd: root });

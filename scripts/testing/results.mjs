@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { sourcePaths } from "../gates/sources.mjs";
+import { noticesFile, sbomFile } from "../packaging/manifest.mjs";
 
 const sourceFolders = [
   "core",
@@ -17,8 +18,8 @@ const sourceFolders = [
   ".ci",
   ".github",
 ];
-/** A test builds this file, which must not invalidate the results of its own run. */
-const builtPlayground = "docs/playground.html";
+/** Tests build these files, which must not invalidate the results of their own run. */
+const builtFiles = ["docs/playground.html", noticesFile, sbomFile];
 /** These variables change what a job tests, or when it fails. */
 const settings = [
   /^(?:CI|NODE_OPTIONS|PEERS|CONSUL_1_21|CHROMIUM|BROWSER_TIMEOUT|CONSUL_AS_EXECUTABLE|DENORT_BIN|FUZZ)$/,
@@ -76,7 +77,7 @@ function hashOfInputs() {
   const rootFiles = readdirSync(".", { withFileTypes: true })
     .filter((entry) => entry.isFile() && /^LICENSE$|\.(?:md|jsonc?|toml|gitignore)$/.test(entry.name))
     .map(({ name }) => name);
-  const sources = [...rootFiles, ...sourcePaths(sourceFolders.filter(existsSync))].filter((file) => file !== builtPlayground);
+  const sources = [...rootFiles, ...sourcePaths(sourceFolders.filter(existsSync))].filter((file) => !builtFiles.includes(file));
   const hash = createHash("sha256");
   for (const file of sources.sort()) hash.update(`${file}\0${statSync(file).mode}\0`).update(readFileSync(file));
   for (const [name, value] of Object.entries(process.env).sort())

@@ -10,7 +10,8 @@ import undici from "undici";
 import { createClient, type FetchClient } from "../../adapters/client/mesh/fetch.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { listingsOf } from "../support/listings.ts";
-import { freePorts, RunningAgent, root, runtimeProgram, toolModules } from "../support/program.ts";
+import { packClone } from "../support/packed.ts";
+import { freePorts, RunningAgent, runtimeProgram, toolModules } from "../support/program.ts";
 import { startService, statusesOf } from "../support/service-process.ts";
 import { waitFor, waitLimit } from "../support/wait-limit.ts";
 
@@ -98,7 +99,7 @@ async function assertGracefulStop(name: string, program: Program, host: string):
 
 describe("the client under frameworks and development tools", () => {
   before(async () => {
-    const archive = execFileSync(join(root, "scripts/package"), [home], { encoding: "utf8" }).trim();
+    const archive = packClone(home);
     const installed = join(home, "node_modules/proconsul");
     mkdirSync(installed, { recursive: true });
     execFileSync("tar", ["-xzf", archive, "--strip-components=1", "-C", installed]);

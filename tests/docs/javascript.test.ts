@@ -15,7 +15,7 @@ const home = temporaryFolder();
 const project = join(home, "my-app");
 
 async function installPackage(): Promise<void> {
-  const commands = new Page("docs/guides/embedding.md").take("scripts/package").replaceAll("~", home);
+  const commands = new Page("docs/guides/embedding.md").take("npm pack").replaceAll("~", home);
   const { code, stderr } = await run("sh", ["-ec", commands], { cwd: root, env: { npm_config_offline: "true" } });
   assert.equal(code, 0, stderr);
   // Some pages have the reader install these from the registry.

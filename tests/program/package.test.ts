@@ -23,7 +23,7 @@ import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { Page } from "../support/listings.ts";
 import { startMesh } from "../support/mesh.ts";
-import { installPackage } from "../support/packed.ts";
+import { installPackage, libraryEntries } from "../support/packed.ts";
 import { assertIgnored, plantIn } from "../support/planted-folder.ts";
 import { type Finished, RunningAgent, root, run, runtimeProgram, temporaryFolder, toolModules } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
@@ -104,11 +104,27 @@ describe("the npm package", () => {
 
   it("the npm package depends only on koffi's builds for Windows", () => {
     const manifest = JSON.parse(readFileSync(join(app, "node_modules/proconsul/package.json"), "utf8"));
-    const { koffi } = manifest.peerDependencies;
+    const { koffi } = manifest.devDependencies;
+    assert.equal(manifest.peerDependencies.koffi, koffi);
     assert.deepEqual(
       { ...manifest.dependencies, ...manifest.optionalDependencies },
       { "@koromix/koffi-win32-x64": koffi, "@koromix/koffi-win32-arm64": koffi },
     );
+  });
+
+  it("the npm package has the clone's package.json, and licence notices and an SBOM of its libraries", () => {
+    const text = (file: string): string => readFileSync(join(app, "node_modules/proconsul", file), "utf8");
+    assert.equal(text("package.json"), readFileSync(join(root, "package.json"), "utf8"));
+
+    const { hono } = JSON.parse(text("package.json")).devDependencies;
+    assert.ok(text("LICENSES-OF-LIBRARIES.md").includes(`# hono ${hono}\n`));
+    const components: readonly { readonly purl?: string }[] = JSON.parse(text("sbom.cdx.json")).components;
+    assert.ok(components.some(({ purl }) => purl === `pkg:npm/hono@${hono}`));
+  });
+
+  it("the npm package is published under the tag `next` if it is a prerelease", () => {
+    const { version, publishConfig } = JSON.parse(readFileSync(join(app, "node_modules/proconsul/package.json"), "utf8"));
+    assert.equal(publishConfig.tag, version.includes("-") ? "next" : "latest");
   });
 
   it("the npm package has keywords, and contains every file that its Markdown documents link to", () => {
@@ -346,7 +362,7 @@ console.log(typeof createRendezvous);`;
       });
 
     it("the npm package's types compile without other type packages for import, require and bundlers", () => {
-      const entries = importing(Object.keys(JSON.parse(readFileSync(join(root, "package.json"), "utf8")).exports));
+      const entries = importing(Object.keys(libraryEntries()));
       for (const file of ["all.mts", "all.cts"]) writeFileSync(join(app, file), entries);
       compile("all.mts", "all.cts");
       compile("all.mts", "all.cts", "--module", "node16");
@@ -371,9 +387,8 @@ console.log(typeof createRendezvous);`;
     });
 
   it("deno.json exports the same entry points as package.json", () => {
-    const manifest = (file: string) => JSON.parse(readFileSync(join(root, file), "utf8"));
-    const entries = Object.entries<{ readonly types: string }>(manifest("package.json").exports);
-    const sources = entries.map(([name, { types }]) => [name, types.replace("adapters/node/", "adapters/deno/")]);
-    assert.deepEqual(manifest("deno.json").exports, Object.fromEntries(sources));
+    const { exports } = JSON.parse(readFileSync(join(root, "deno.json"), "utf8"));
+    const sources = Object.entries(libraryEntries()).map(([name, source]) => [name, source.replace("/node/", "/deno/")]);
+    assert.deepEqual(exports, Object.fromEntries(sources));
   });
 });

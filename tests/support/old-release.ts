@@ -27,7 +27,7 @@ export function buildOldRelease(): string {
   execFileSync("tar", ["-xf", archive], { cwd });
   for (const shared of ["node_modules", ".toolchain"]) symlinkSync(join(root, shared), join(cwd, shared));
   replaceInFile(join(cwd, "core/version.ts"), /proconsulVersion = "[^"]+/, `$&${buildMetadata}`);
-  // Outside a git repository, scripts/consul uses this build as it is, and installs nothing.
+  // Without .git, that release's scripts/consul uses this build as it is, and installs nothing.
   execFileSync(process.execPath, ["scripts/build/build.mjs"], { cwd });
   return join(cwd, "scripts/consul");
 }

@@ -61,7 +61,7 @@ describe("a fresh clone under Wine, with Node", needsWine, () => {
     const app = join(clone, "../app");
     mkdirSync(app);
     writeFileSync(join(app, "package.json"), '{ "name": "app" }');
-    await type("node scripts\\package ..\\app");
+    await type("npm pack --pack-destination ..\\app");
     await type(`npm install --no-audit ./${readdirSync(app).find((name) => name.endsWith(".tgz"))}`, app);
     assert.match(await type("npx consul version", app), /^Proconsul v/m);
     await assertStartsAgent((flags) => start(`npx consul agent -dev ${flags}`, app));

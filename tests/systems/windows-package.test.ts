@@ -6,14 +6,14 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { describe, itWithCleanup } from "../support/harness.ts";
-import { root } from "../support/program.ts";
+import { packClone } from "../support/packed.ts";
 import { needsWine, Wine } from "../support/wine.ts";
 
 describe("the npm package on Windows", needsWine, () => {
   itWithCleanup("the job of the npm package's `consul lock` ends when that is killed on Windows", async (test) => {
     const wine = new Wine();
     test.after(() => wine.stop());
-    const file = execFileSync(join(root, "scripts/package"), [wine.drive], { encoding: "utf8" }).trim();
+    const file = packClone(wine.drive);
     writeFileSync(join(wine.drive, "package.json"), "{}");
     execFileSync("npm", ["install", "--os=win32", "--cpu=x64", "--no-audit", file], { cwd: wine.drive });
     const server = createServer().listen(0, "127.0.0.1");

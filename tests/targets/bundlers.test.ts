@@ -8,6 +8,7 @@ import { dirname, join, posix } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { assert, it } from "../support/harness.ts";
 import { Page } from "../support/listings.ts";
+import { libraryEntries, packClone } from "../support/packed.ts";
 import { root, run, runtimeProgram, temporaryFolder, toolModules } from "../support/program.ts";
 import { waitLimit } from "../support/wait-limit.ts";
 import { workerdPath } from "../support/workerd.ts";
@@ -15,10 +16,9 @@ import { closeBrowser, needsChromium, newProfile } from "../ui/support/browser.t
 
 const tools = toolModules("bundlers");
 const fixtures = join(root, "tests/targets/bundlers");
-const tarball = execFileSync(join(root, "scripts/package"), [temporaryFolder()], { encoding: "utf8" }).trim();
+const tarball = packClone();
 
-const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-const entries = Object.keys(manifest.exports).map((path) => posix.join("proconsul", path));
+const entries = Object.keys(libraryEntries()).map((path) => posix.join("proconsul", path));
 const serverOnlyEntries = ["proconsul/cli", "proconsul/storage/testing"];
 const portableEntries = entries.filter((entry) => !serverOnlyEntries.includes(entry));
 

@@ -1,40 +1,12 @@
 /** The README's commands in a fresh clone, on a machine that has one runtime and nothing else. */
-import { execFileSync } from "node:child_process";
-import {
-  chmodSync,
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { freshClone, shellWith } from "../support/fresh-clone.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { Page } from "../support/listings.ts";
 import { plantIn } from "../support/planted-folder.ts";
-import { findProgram, RunningAgent, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
-
-// npm has set these, which would tell Bun that the machine has Node.
-for (const name of ["NODE", "npm_node_execpath"]) delete process.env[name];
-
-/** Copies the files of the clone that git does not ignore. */
-function freshClone(): string {
-  const clone = temporaryFolder();
-  const files = execFileSync("git", ["ls-files", "-z", "-co", "--exclude-standard"], { cwd: root, encoding: "utf8" }).split("\0");
-  for (const file of files) if (file !== "" && existsSync(join(root, file))) cpSync(join(root, file), join(clone, file));
-  return clone;
-}
-
-/** The variables of a shell whose PATH has these programs alone. */
-function shellWith(...programs: readonly string[]): Record<string, string> {
-  const folder = temporaryFolder();
-  for (const name of programs) symlinkSync(realpathSync(findProgram(name) ?? runtimeProgram(name)), join(folder, name));
-  return { PATH: folder, CONSUL_RUNTIME: "", CONSUL_AS_BUILT: "" };
-}
+import { RunningAgent, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
+import { filesOf, releasedPackage } from "./package-managers/machine.ts";
 
 describe("a fresh clone", () => {
   for (const [typed, programs] of [
@@ -64,6 +36,7 @@ describe("a fresh clone", () => {
       assert.match(agent.output, /consul: unpacked \d+ of \d+ packages/);
       assert.match((await consul("members")).stdout, / alive +server /);
       assert.deepEqual(readdirSync(unsaved), ["package.json"]);
+      assert.ok(!existsSync(join(cwd, "node_modules/@typescript")), "it installs no compiler");
       assert.ok(!existsSync(join(cwd, `.toolchain/${programs[0]}/node_modules`)), "it uses the user's runtime");
       await consul("leave");
       assert.equal((await agent.ended()).code, 0);
@@ -95,6 +68,7 @@ describe("a fresh clone", () => {
     const build = guide.take("deno task package").replace("~/my-app", app);
     const clone = freshClone();
     await type(build, clone);
+    assert.deepEqual(filesOf(join(app, "vendor/proconsul")), filesOf(releasedPackage()));
     await assert.rejects(type(build, clone), /proconsul already exists/);
 
     for (const file of ["deno.json", "seeds.ts"]) writeFileSync(join(app, file), guide.take(file), { mode: 0o644 });
@@ -104,10 +78,9 @@ describe("a fresh clone", () => {
     assert.equal(await type(guide.take("provider=seeds")), "10.0.0.1\n");
   });
 
-  it("scripts/consul builds again after a source file was edited or added, and not otherwise", async () => {
+  it("scripts/consul in a download without .git builds again only after a source file was edited or added", async () => {
     const cwd = freshClone();
     symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"));
-    mkdirSync(join(cwd, ".git"));
     const builds = async () =>
       /building/.test((await run("scripts/consul", ["version"], { cwd, env: { CONSUL_AS_BUILT: "" } })).stderr);
     assert.deepEqual([await builds(), await builds()], [true, false]);
@@ -198,7 +171,8 @@ describe("scripts/test", () => {
     assert.deepEqual(await resume([], { INTERRUPTS: "1" }), [130, "c", undefined]);
     // Other tests write these files during a run, which is not an edit.
     mkdirSync(join(cwd, "examples/vitest/node_modules"));
-    for (const file of ["docs/playground.html", "examples/vitest/node_modules/results.json"]) writeFileSync(join(cwd, file), "");
+    const written = ["docs/playground.html", "LICENSES-OF-LIBRARIES.md", "examples/vitest/node_modules/results.json"];
+    for (const file of written) writeFileSync(join(cwd, file), "");
     assert.deepEqual(await resume([]), [1, "c", "2 passed, 1 failed"]);
     const startedOver = [1, "abc", "2 passed, 1 failed"];
     for (const file of ["core/version.ts", ".ci/run", "LICENSE"]) {
