@@ -97,8 +97,7 @@ describe("servers with small disks", () => {
 
   before(async () => {
     for (let server = 0; server < 3; server++) disks.push(await FullDisk.make(24));
-    // An election would fail a write, so the leader must outlast a stall.
-    group = await Group.start({ raftMultiplier: 5, folders: disks.map(({ folder }) => join(folder, "data")) });
+    group = await Group.start({ folders: disks.map(({ folder }) => join(folder, "data")) });
   });
   after(async () => {
     await group.stop();

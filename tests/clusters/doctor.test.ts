@@ -136,7 +136,7 @@ describe("consul doctor", () => {
   });
 
   it("`consul doctor` does not advise starting a server that is running but unhealthy", async (test) => {
-    const group = await Group.start({ raftMultiplier: 5 });
+    const group = await Group.start();
     test.after(() => group.stop());
     const { agent } = group.servers[0]!;
     await finds(agent, [insecure], /^No problems found/m);
@@ -148,7 +148,7 @@ describe("consul doctor", () => {
   });
 
   it("`consul doctor` names a server that is behind, and says by how much", async (test) => {
-    const group = await Group.start({ raftMultiplier: 5 });
+    const group = await Group.start();
     test.after(() => group.stop());
     const { agent } = group.servers[0]!;
     await finds(agent, [insecure], /^No problems found/m);

@@ -17,7 +17,7 @@ const network = `${(await ownPortRange()).network}.63`;
  * long it waits.
  */
 const quick =
-  '-hcl=performance { raft_multiplier = 1 leave_drain_time = "0s" } ' +
+  '-hcl=performance { leave_drain_time = "0s" } ' +
   'gossip_wan { gossip_interval = "100ms" probe_interval = "300ms" probe_timeout = "200ms" suspicion_mult = 3 }';
 
 interface AgentSpec {

@@ -17,7 +17,7 @@ async function start(at: number, ...args: string[]): Promise<RunningAgent> {
   const identity = [`-node=s${at}`, `-node-id=00000000-0000-4000-8000-00000000000${at}`, `-data-dir=${join(folder, `s${at}`)}`];
   const agent = await RunningAgent.start({
     address: `${network}.${at}`,
-    args: ["-server", "-hcl=performance { raft_multiplier = 1 }", ...identity, ...args],
+    args: ["-server", ...identity, ...args],
     ready: /agent running/,
   });
   started.push(agent);

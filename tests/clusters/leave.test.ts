@@ -14,7 +14,7 @@ describe("the only server of a datacenter with a client", () => {
   let client: RunningAgent;
   const startServer = async (): Promise<RunningAgent> => {
     const data = join(folder, "server");
-    const hcl = "-hcl=leave_on_terminate = true performance { raft_multiplier = 1 }";
+    const hcl = "-hcl=leave_on_terminate = true";
     const args = ["-server", "-bootstrap", "-bind=127.0.0.1", "-node=only", `-data-dir=${data}`, hcl];
     return RunningAgent.start(server === undefined ? { args } : { args, ports: server.ports });
   };

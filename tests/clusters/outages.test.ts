@@ -44,7 +44,7 @@ describe("the outage of a removed service", () => {
   }
 
   before(async () => {
-    group = await Group.start({ hcl, raftMultiplier: 2 });
+    group = await Group.start({ hcl });
     client = await startClient("c1");
   });
   after(() => Promise.all([group.stop(), client.stop()]));

@@ -79,7 +79,7 @@ if (missing === undefined) {
               `-config-dir=${files}`,
               `-retry-join=${first}`,
               "-retry-interval=1s",
-              "-hcl=performance { raft_multiplier = 1 } autopilot { cleanup_dead_servers = false }",
+              "-hcl=autopilot { cleanup_dead_servers = false }",
             ],
             ready: isServer ? /New leader elected/ : /Synced service: service=web/,
           });

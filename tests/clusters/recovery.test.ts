@@ -10,7 +10,7 @@ import { assert, describe, it } from "../support/harness.ts";
 import { consulPath, type Ports, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 
 const folder = temporaryFolder();
-const hcl = 'performance { raft_multiplier = 1 } autopilot { server_stabilization_time = "1s" }';
+const hcl = 'autopilot { server_stabilization_time = "1s" }';
 
 interface Server {
   readonly name: string;

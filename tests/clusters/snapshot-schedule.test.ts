@@ -34,7 +34,7 @@ async function start(options: Parameters<typeof RunningAgent.start>[0]): Promise
 
 function startServers(data: string, ...args: readonly string[]): Promise<RunningAgent[]> {
   const cluster = ["-server", "-bootstrap-expect=3", `-retry-join=${network}.1`, "-retry-interval=1s"];
-  const common = [...cluster, "-hcl=performance { raft_multiplier = 1 }", ...args];
+  const common = [...cluster, ...args];
   return Promise.all(
     [1, 2, 3].map((at) => start({ address: `${network}.${at}`, args: [...common, `-node=s${at}`, `-data-dir=${data}/s${at}`] })),
   );
@@ -115,7 +115,7 @@ describe("scheduled snapshots in a folder", () => {
     const settings = [
       `-hcl=snapshot_schedule { interval = "876000h" path = "${backups}" }`,
       // Gossip accepts a new address at once if the server has left.
-      '-hcl=leave_on_terminate = true performance { raft_multiplier = 1 leave_drain_time = "1ms" }',
+      '-hcl=leave_on_terminate = true performance { leave_drain_time = "1ms" }',
       '-hcl=autopilot { server_stabilization_time = "1s" }',
     ];
     const servers = await startServers(data, ...settings);
@@ -332,14 +332,7 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
     const file = join(folder, "newest.snap");
     writeFileSync(file, new Uint8Array(await (await s3.fetch(`${bucket}/a%3Db/consul/${(await names()).at(-1)}`)).arrayBuffer()));
     const restored = await start({
-      args: [
-        "-server",
-        "-bootstrap",
-        "-hcl=performance { raft_multiplier = 1 }",
-        `-data-dir=${folder}/data`,
-        `-restore=${file}`,
-        block(""),
-      ],
+      args: ["-server", "-bootstrap", `-data-dir=${folder}/data`, `-restore=${file}`, block("")],
       address: `${network}.4`,
       env: { AWS_ACCESS_KEY_ID: keys.accessKeyId, AWS_SECRET_ACCESS_KEY: keys.secretAccessKey },
     });

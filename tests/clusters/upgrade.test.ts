@@ -174,7 +174,7 @@ describe("servers and clients of both releases", { skip }, () => {
   }
 
   before(async () => {
-    group = await Group.start({ hcl, raftMultiplier: 2, commands: [oldConsul, consulPath, consulPath] });
+    group = await Group.start({ hcl, commands: [oldConsul, consulPath, consulPath] });
     const args = ["-bind=127.0.0.1", `-retry-join=127.0.0.1:${server(0).ports.serfLan}`, `-hcl=${hcl}`];
     const start = (command: string, at: number) =>
       RunningAgent.start({ command, args: [...args, `-node=c${at}`, `-data-dir=${temporaryFolder()}`], ready });

@@ -34,15 +34,16 @@ async function startDatacenter(kind: "ours" | "real", network: string): Promise<
   const agent = await RunningAgent.start({
     ...(real ? { command: consul } : {}),
     address: `${network}.${real ? 2 : 1}`,
-    // Without -dev, JSON is not pretty-printed. Elections are as quick as with -dev, and gossip
-    // nearly so.
+    // Without -dev, JSON is not pretty-printed. Consul's first election and the WAN gossip are
+    // sped up, because their defaults take many seconds.
     args: [
       "-server",
       "-bootstrap",
       `-node=${server}`,
       `-datacenter=${name}`,
       `-data-dir=${join(temporaryFolder(), "d")}`,
-      '-hcl=performance { raft_multiplier = 1 } gossip_wan { gossip_interval = "100ms" probe_interval = "1s" probe_timeout = "500ms" }',
+      ...(real ? ["-hcl=performance { raft_multiplier = 1 }"] : []),
+      '-hcl=gossip_wan { gossip_interval = "100ms" probe_interval = "1s" probe_timeout = "500ms" }',
     ],
     ready: /New leader elected/,
   });

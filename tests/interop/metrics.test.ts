@@ -103,7 +103,9 @@ class Group {
       });
       this.#agents.set(at, agent);
     };
-    const server = ["-server", "-bootstrap-expect=3", "-hcl=performance { raft_multiplier = 1 }"];
+    // With its default timing, Consul takes up to 10 s for each election.
+    const timing = this.#command === undefined ? [] : ["-hcl=performance { raft_multiplier = 1 }"];
+    const server = ["-server", "-bootstrap-expect=3", ...timing];
     await Promise.all([0, 1, 2].map((at) => start(at, at === 0 ? server : [...server, ...join1])));
     await start(3, join1);
   }

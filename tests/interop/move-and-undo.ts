@@ -16,6 +16,7 @@ const agent = (at: number) => agents.get(at) as RunningAgent;
 const client = 4;
 const keys: string[] = [];
 
+/** Both programs read the same file. `raft_multiplier` shortens Consul's many elections. */
 function configure(at: number): string {
   const path = join(folder, `n${at}`);
   mkdirSync(path, { recursive: true });

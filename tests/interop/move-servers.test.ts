@@ -24,6 +24,7 @@ const network = `${(await ownPortRange()).network}.12`;
 const folder = temporaryFolder();
 const names = ["s1", "s2", "s3"];
 const [firstKey, laterKey] = ["a", "b"].map((letter) => btoa(letter.repeat(32)));
+/** Both programs get the same settings. `raft_multiplier` shortens Consul's many elections. */
 const settings = `encrypt = "${firstKey}"  disable_update_check = true  connect { enabled = true }  performance { raft_multiplier = 1 }
   acl { enabled = true  default_policy = "deny"  enable_token_persistence = true
   tokens { master = "root"  agent_master = "recovery"  agent = "root"  default = "root" } }`;

@@ -31,11 +31,7 @@ describe("TLS with Consul", { skip, concurrency: true }, () => {
         test.after(() => agent.stop());
         return agent;
       };
-      const server = await start(
-        "server",
-        ["-server", "-bootstrap", "-hcl=performance { raft_multiplier = 1 }"],
-        /New leader elected/,
-      );
+      const server = await start("server", ["-server", "-bootstrap"], /New leader elected/);
       await start("client", [`-join=127.0.0.1:${server.ports.serfLan}`, `-https-port=${https}`], /adding server/);
       const cli = await tlsFiles(folder, authority, { role: "cli" });
       const env = {

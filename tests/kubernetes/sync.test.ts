@@ -30,7 +30,10 @@ const rules = [
   { apiGroups: [""], resources: ["services"], verbs: ["list", "watch"] },
   { apiGroups: ["discovery.k8s.io"], resources: ["endpointslices"], verbs: ["list", "watch"] },
 ];
-/** Only the leader syncs. With 1, a starting API server can starve it into an election. */
+/**
+ * These tests count the writes of one leader, and decide when it changes. With the default timing,
+ * a starting API server can starve it into an election.
+ */
 const raftMultiplier = 10;
 let plane: ControlPlane;
 let token: string;

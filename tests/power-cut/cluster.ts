@@ -11,7 +11,6 @@ import { Disk, type FileSystem } from "./disk.ts";
 export const managementToken = "5d1f0c52-7c1e-4b0a-9a53-0e6f3c2b8d41";
 
 const configuration = `
-  performance { raft_multiplier = 1 }
   autopilot { server_stabilization_time = "1s" cleanup_dead_servers = false }
   raft_snapshot_threshold = 50
   raft_snapshot_interval = "500ms"

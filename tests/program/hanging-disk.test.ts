@@ -11,7 +11,7 @@ it("a server whose disk hangs answers reads, and reports the hang", { skip }, as
   const disk = FullDisk.makeFreezable(64);
   const files = [`-data-dir=${join(disk.folder, "data")}`, `-log-file=${join(disk.folder, "consul.log")}`, "-log-level=debug"];
   const agent = await RunningAgent.start({
-    args: ["-server", "-bootstrap", "-hcl=performance { raft_multiplier = 1 }", ...files],
+    args: ["-server", "-bootstrap", ...files],
   });
   test.after(() =>
     disk

@@ -128,7 +128,7 @@ async function certificateFiles(): ReturnType<typeof tlsFiles> {
 async function startAgent(command: string): Promise<Victim> {
   const [https] = (await freePorts(1)) as [number];
   const { cert_file, key_file } = await certificateFiles();
-  const settings = `ports { https = ${https} } cert_file = "${cert_file}" key_file = "${key_file}" performance { raft_multiplier = 1 }`;
+  const settings = `ports { https = ${https} } cert_file = "${cert_file}" key_file = "${key_file}"`;
   const args = ["-server", "-bootstrap", "-node=victim", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, `-hcl=${settings}`];
   const agent = await RunningAgent.start({ command, args });
   agent.discardOutput();

@@ -36,7 +36,7 @@ const intact = (pairs: readonly Pair[]) => pairs.filter(({ Value }) => atob(Valu
 describe("a list that is too large to be held", () => {
   let restricted = "";
   before(async () => {
-    const serving = ["-server", "-bootstrap", "-hcl=performance { raft_multiplier = 1 }"];
+    const serving = ["-server", "-bootstrap"];
     const server = await start(...serving);
     await start(`-retry-join=127.0.0.1:${server.ports.serfLan}`);
     const far = await start(...serving, "-datacenter=dc2", `-retry-join-wan=127.0.0.1:${server.ports.serfWan}`);

@@ -91,7 +91,7 @@ async function consul(agent: RunningAgent, line: string): Promise<void> {
   assert.equal(code, 0, stderr);
 }
 
-const serverArgs = ["-server", "-bootstrap", "-hcl=performance { raft_multiplier = 1 }"];
+const serverArgs = ["-server", "-bootstrap"];
 
 describe("a full server under an enforced memory limit", { skip: lacksMemoryLimits }, () => {
   before(async () => {

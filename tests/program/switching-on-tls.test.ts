@@ -39,8 +39,6 @@ describe("enabling TLS on a running cluster", () => {
           `-data-dir=${join(folder, `n${at}`)}`,
           `-config-file=${join(folder, `${at}.json`)}`,
         ],
-        // The leader steps down unless the first handshakes end within its lease.
-        "-hcl=performance { raft_multiplier = 10 }",
         ...(role === "server" ? ["-server", "-bootstrap-expect=2"] : []),
         ...(at === 0 ? [`-https-port=${httpsPort}`] : [`-retry-join=127.0.0.1:${serfLan}`, "-retry-interval=100ms"]),
       ];

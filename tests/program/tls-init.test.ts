@@ -21,8 +21,8 @@ describe("consul tls init", () => {
 
     const start = (folder: string, address: string) => {
       // The agents share a machine, so they cannot all have the same address for plain HTTP.
-      const here = [`-hcl=addresses { http = "${address}" }`, "-hcl=performance { raft_multiplier = 1 }"];
-      const args = ["-config-dir=.", `-data-dir=${temporaryFolder()}`, ...here];
+      const httpAddress = `-hcl=addresses { http = "${address}" }`;
+      const args = ["-config-dir=.", `-data-dir=${temporaryFolder()}`, httpAddress];
       return RunningAgent.start({ address, args, cwd: join(cwd, "consul-tls", folder), ready: /Synced node info/ });
     };
     const agents = await Promise.all([start("s1", first), start("s2", second), start("client", third)]);

@@ -36,9 +36,9 @@ export interface Server {
 }
 
 export interface GroupOptions {
-  /** Default: 1, as Consul recommends for production. Consul's own default is 5. */
+  /** Fixes Raft's timeouts. By default, the heartbeat timeout adapts, as it does for users. */
   readonly raftMultiplier?: number;
-  /** Added to the settings that make elections quick. */
+  /** Further settings of every server. */
   readonly hcl?: string;
   /** Names to use instead of s0, s1 and s2. */
   readonly names?: readonly string[];
@@ -57,8 +57,9 @@ export class Group {
   readonly root = temporaryFolder();
   readonly #hcl: string;
 
-  private constructor(options: GroupOptions) {
-    this.#hcl = `performance { raft_multiplier = ${options.raftMultiplier ?? 1} } ${quick} ${options.hcl ?? ""}`;
+  private constructor({ raftMultiplier, hcl = "" }: GroupOptions) {
+    const timing = raftMultiplier === undefined ? "" : `performance { raft_multiplier = ${raftMultiplier} }`;
+    this.#hcl = `${timing} ${quick} ${hcl}`;
   }
 
   /**

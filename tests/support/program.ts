@@ -229,10 +229,7 @@ export class RunningAgent {
     });
   }
 
-  /**
-   * Like {@link consul}, but repeated until it succeeds. In a group with quick elections, there may
-   * be one at any time.
-   */
+  /** Like {@link consul}, but repeated until it succeeds, because an election can fail it. */
   retryConsul(args: readonly string[]): Promise<Finished> {
     return waitFor(
       () => this.consul(args),

@@ -37,7 +37,6 @@ async function configure({ authority, allPorts }: Cluster, folder: string, toOwn
     ...Object.fromEntries(Object.entries(files).map(([key, path]) => [key, toOwnPath(path)])),
     retry_join: allPorts.map(({ serfLan }) => `127.0.0.1:${serfLan}`),
     retry_interval: "1s",
-    performance: { raft_multiplier: 1 },
     autopilot: { server_stabilization_time: "1s", cleanup_dead_servers: false },
   };
   const file = join(folder, "server.json");

@@ -15,7 +15,7 @@ interface Check {
 
 export async function* cluster({ command, seconds }: BenchOptions): AsyncGenerator<Figure> {
   const starting = performance.now();
-  const group = await Group.start({ commands: [command, command, command], hcl: settings });
+  const group = await Group.start({ commands: [command, command, command], hcl: settings, raftMultiplier: 1 });
   yield { name: "3 servers, start until each answers", unit: "ms", value: performance.now() - starting };
 
   const leader = await group.leader();

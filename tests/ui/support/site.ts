@@ -23,8 +23,7 @@ export class Site {
 
   static async start(options: GroupOptions = {}): Promise<Site> {
     const names = ["consul-1", "consul-2", "consul-3"];
-    // A busy browser must not cause an election by starving the servers.
-    return new Site(await Group.start({ names, raftMultiplier: 3, ...options, hcl: `${common} ${options.hcl ?? ""}` }), options);
+    return new Site(await Group.start({ names, ...options, hcl: `${common} ${options.hcl ?? ""}` }), options);
   }
 
   /** The first server that runs. */
