@@ -1,8 +1,11 @@
-/** Scheduled snapshots while leaders change and targets fail. The target is that of a plugin. */
+/**
+ * Scheduled snapshots while leaders change and targets fail. The target is that of a plugin.
+ * tests/plugins/snapshot-schedule has the rules for intervals and pruning, in virtual time.
+ */
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { type SnapshotTarget, snapshotTargets } from "../../core/agent/extension.ts";
-import { AgentError, type Bytes, type InternalPlugin } from "../../core/plugin/mod.ts";
+import type { Bytes, InternalPlugin } from "../../core/plugin/mod.ts";
 import { piecesOf, readWhole } from "../../core/values/bytes.ts";
 import type { SnapshotSchedule } from "../../plugins/ui/rules/backup.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
@@ -14,7 +17,6 @@ import { waitFor } from "../support/wait-limit.ts";
 const century = { interval: "876000h", retain: 1, path: "memory://" };
 const first = /^consul-dc1-19700101T000000Z-[0-9a-f]{8}\.snap$/;
 const idOf = (name = ""): string => name.slice(-"00000000.snap".length, -".snap".length);
-const nameAt = (time: number, id: string) => `consul-dc1-${new Date(time).toISOString().replace(/[-:]|\.\d+/g, "")}-${id}.snap`;
 
 class Targets {
   readonly writes: string[] = [];
@@ -150,31 +152,6 @@ describe("snapshot_schedule with leader changes and failing targets", () => {
     assert.notEqual((await statusAt(agent, isGood)).LastSuccess?.Name, LastSuccess?.Name);
   });
 
-  it("scheduled-snapshots-failing is listed while the target refuses snapshots", async () => {
-    const targets = new Targets("shared");
-    targets.onWrite = () => assert.fail("no space left");
-    const snapshot_schedule = { ...century, interval: "1s" };
-    await using agent = await createAgent({ plugins: [targets.plugin], config: { snapshot_schedule } });
-    const readWarnings = async () => (await agent.fetch("/v1/agent/warnings")).text();
-    await waitFor(readWarnings, (body) => /scheduled-snapshots-failing.*None has succeeded.*no space left/s.test(body));
-    targets.onWrite = (content) => content;
-    await waitFor(readWarnings, (body) => !body.includes("scheduled-snapshots-failing"));
-  });
-
-  it("snapshot_schedule in a new, empty cluster does not prune the backups of a lost cluster", async () => {
-    const targets = new Targets("shared");
-    const options = { plugins: [targets.plugin], config: { snapshot_schedule: { ...century, interval: "1s" } } };
-    {
-      await using lost = await createAgent(options);
-      await statusAt(lost, isGood);
-    }
-    const backups = [...targets.disk()];
-    const pruned = targets.removals.length;
-    await using empty = await createAgent(options);
-    await statusAt(empty, () => targets.removals.length >= pruned + 2);
-    for (const [name, content] of backups) assert.equal(targets.disk().get(name), content, name);
-  });
-
   it("snapshot_schedule never prunes another cluster's files, even after restoring that cluster's snapshot", async () => {
     const targets = new Targets("shared");
     const start = (retain: number) =>
@@ -209,61 +186,6 @@ describe("snapshot_schedule with leader changes and failing targets", () => {
     await using other = await start(copy, 1, "127.0.0.2");
     assert.notEqual(idOf(await afterPruning(other)), id);
     for (const name of backups) assert.ok(targets.disk().has(name), name);
-  });
-
-  it("snapshot_schedule picks a new cluster ID if its file is replaced between write and verification", async () => {
-    const targets = new Targets("shared");
-    const start = () => createAgent({ plugins: [targets.plugin], config: { snapshot_schedule: { ...century, interval: "1s" } } });
-    let foreign: Bytes;
-    {
-      await using other = await start();
-      foreign = targets.disk().get(await lastName(other)) as Bytes;
-    }
-    await using agent = await start();
-    const id = idOf(await lastName(agent));
-    targets.onWrite = () => foreign;
-    await statusAt(agent, ({ LastError }) => LastError.startsWith("a copy of this cluster has replaced"));
-    targets.onWrite = (content) => content;
-    assert.notEqual(idOf(await afterPruning(agent)), id);
-  });
-
-  it("snapshot_schedule pruning skips a file under legal hold, and removes its own temporary files", async () => {
-    const targets = new Targets("shared");
-    await using agent = await createAgent({
-      plugins: [targets.plugin],
-      config: { snapshot_schedule: { ...century, interval: "1s" } },
-    });
-    const id = idOf(await lastName(agent));
-    const locked = nameAt(0, id);
-    const free = nameAt(1000, id);
-    let error = new AgentError("rejected", { message: "legal hold" });
-    targets.onRemove = (name) => {
-      if (name === locked) throw error;
-    };
-    const files = [locked, free, `${free}.${crypto.randomUUID()}.tmp`, `${free}.keep`];
-    for (const name of files) targets.disk().set(name, new Uint8Array());
-    await afterPruning(agent);
-    assert.deepEqual(
-      files.map((name) => targets.disk().has(name)),
-      [true, false, false, true],
-    );
-    error = new AgentError("storage-failed", { message: "access denied" });
-    await statusAt(agent, ({ LastError }) => LastError.endsWith("was saved, but pruning failed: access denied"));
-  });
-
-  it("snapshot_schedule overwrites an old snapshot that has the file name of a later interval", async () => {
-    const targets = new Targets("shared");
-    await using agent = await createAgent({
-      plugins: [targets.plugin],
-      config: { snapshot_schedule: { ...century, interval: "1s", retain: 0 } },
-    });
-    const name = await lastName(agent);
-    const stale = targets.disk().get(name) as Bytes;
-    const now = Date.now();
-    for (let second = 1; second < 100; second++) targets.disk().set(nameAt(now + second * 1000, idOf(name)), stale);
-    const later = await lastName(agent, nameAt(now, idOf(name)));
-    assert.equal(idOf(later), idOf(name));
-    assert.notEqual(targets.disk().get(later), stale);
   });
 
   it("snapshot_schedule needs no agent token under ACLs, and its status route denies anonymous requests", async () => {

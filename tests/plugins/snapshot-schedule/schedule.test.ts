@@ -220,11 +220,27 @@ describe("scheduled snapshots", () => {
     assert.equal(await last.cluster(), ours);
   });
 
-  it("the leader neither counts nor removes a snapshot that a copy of its cluster has replaced", async () => {
-    const { files, state, lead, lastError } = server();
+  it("the leader neither counts nor removes a snapshot that a copy of its cluster has replaced, and takes a new ID", async () => {
+    const { files, state, last, lead, namesAfter, lastError } = server();
     state.afterWrite = async (name) => files.set(name, await archiveOf(noon, copies));
     assert.deepEqual(await lead(), [nameAt(12)]);
     assert.match(await lastError(), /a copy of this cluster has replaced/);
+
+    state.afterWrite = () => {};
+    const names = await namesAfter(minute);
+    const id = await last.cluster();
+    assert.notEqual(id, ours);
+    assert.deepEqual(names, [nameAt(12), nameAt(12, id)].sort());
+  });
+
+  it("the leader overwrites an old snapshot that has the file name of a later interval, and keeps its ID", async () => {
+    const { files, lead, namesAfter, lastError } = server();
+    await lead();
+    const stale = files.get(nameAt(12))!;
+    files.set(nameAt(13), stale);
+
+    assert.deepEqual([await namesAfter(hour), await lastError()], [[nameAt(12), nameAt(13)], ""]);
+    assert.notEqual(files.get(nameAt(13)), stale);
   });
 
   it("a snapshot that is damaged in the target is removed, displaces no other, and is retried after a minute", async () => {
@@ -326,6 +342,15 @@ describe("the pruning of scheduled snapshots", () => {
     foreign.push(...suffixes.map((suffix) => nameAt(9) + suffix));
     plant(...foreign, nameAt(9), nameAt(9) + unfinished);
     assert.deepEqual(await lead(), [...foreign, nameAt(12)].sort());
+  });
+
+  it("pruning skips a file under legal hold, and removes the older and newer ones", async () => {
+    const { state, plant, lead, lastError } = server({ retain: 1 });
+    plant(nameAt(9), nameAt(10), nameAt(11));
+    state.beforeRemove = (name) => {
+      if (name === nameAt(10)) throw new AgentError("rejected", { message: "legal hold" });
+    };
+    assert.deepEqual([await lead(), await lastError()], [[nameAt(10), nameAt(12)], ""]);
   });
 
   for (const [code, expected] of [
