@@ -1,7 +1,7 @@
 /** `limits.request_limits` in a cluster with ACLs. Each agent gets its limits by a reload. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, afterEach, before } from "node:test";
+import { after, afterEach, before, beforeEach } from "node:test";
 import { lookUp } from "../support/dns.ts";
 import { portsFor } from "../support/group.ts";
 import { connectTo, GrpcClient } from "../support/grpc.ts";
@@ -14,6 +14,7 @@ const later = "rate limit exceeded for operation that can only be performed by t
 const forwarded = "rpc error making call: ";
 const folder = temporaryFolder();
 const hcl = `performance { rpc_hold_timeout = "500ms" }
+  telemetry { prometheus_retention_time = "1h" }
   acl { enabled = true default_policy = "deny" down_policy = "allow" tokens { initial_management = "root" agent = "root" } }`;
 
 describe("a cluster with request limits", () => {
@@ -41,6 +42,11 @@ describe("a cluster with request limits", () => {
     return configure(agent, `mode = "${mode}" ${rates}`);
   }
 
+  async function findLeader(): Promise<RunningAgent | undefined> {
+    const address = await client.json("/v1/status/leader");
+    return servers().find(({ ports }) => address === `127.0.0.1:${ports.server}`);
+  }
+
   before(async () => {
     const ports = await portsFor(4);
     const started = ports.map((own, at) => {
@@ -57,14 +63,17 @@ describe("a cluster with request limits", () => {
       return RunningAgent.start({ args, ports: own, ready: /Consul agent running!/ });
     });
     agents.push(...(await Promise.all(started)));
+    client = agents[3] as RunningAgent;
+  });
+
+  // A busy machine can cause an election at any time.
+  beforeEach(async () => {
     for (const agent of agents)
       await waitFor(
         () => send(agent, "PUT /v1/kv/a", "1"),
         (result) => result === "ok",
       );
-    client = agents[3] as RunningAgent;
-    const address = await client.json("/v1/status/leader");
-    leader = servers().find(({ ports }) => address === `127.0.0.1:${ports.server}`) as RunningAgent;
+    leader = (await waitFor(findLeader, Boolean, () => "that no leader is known")) as RunningAgent;
     follower = servers().find((server) => server !== leader) as RunningAgent;
   });
 
@@ -123,10 +132,9 @@ describe("a cluster with request limits", () => {
   it("a server in permissive mode serves requests beyond its rates, and counts them", async () => {
     await limit(follower, "read_rate = 0 write_rate = 0", "permissive");
     assert.deepEqual([await send(follower, "PUT /v1/kv/a", "1"), await send(follower, "GET /v1/kv/a")], ["ok", "ok"]);
-    await waitFor(
-      () => request(follower.ports.http, "GET", "/v1/agent/metrics", undefined, { "X-Consul-Token": "root" }),
-      ({ body }) => /rpc\.rate_limit\.exceeded[^}]*"permissive"/.test(body),
-    );
+    // The JSON format shows a count only during the next interval of ten seconds.
+    const { body } = await follower.request("GET", "/v1/agent/metrics?format=prometheus", "", { "X-Consul-Token": "root" });
+    assert.match(body, /^consul_rpc_rate_limit_exceeded\{[^}]*"permissive"/m);
   });
 
   it("operators can inspect a cluster and change its leader while it refuses all other requests", async () => {

@@ -305,7 +305,7 @@ describe("HTTPS", () => {
 
   scene("HTTPS keeps its certificate while the files mismatch, and loads the new pair without a reload", async (given) => {
     const { start, folder, files, logged } = given;
-    const agent = await start({ ports });
+    const agent = await start({ ports, telemetry: { prometheus_retention_time: "1h", disable_hostname: true } });
     const next = await tlsFiles(folder, ours, { role: "server", days: 10, dnsNames: ["next.example"] });
     const showsNext = () => succeeds(https(agent, "/v1/status/leader", { ...showing(), serverName: "next.example" }));
     copyFileSync(next.cert_file, files.cert_file);
@@ -314,11 +314,9 @@ describe("HTTPS", () => {
     copyFileSync(next.key_file, files.key_file);
     await logged(/A certificate expires soon.*in 9 days/);
     assert.ok(await showsNext());
-    // The response has the last complete interval, which may have ended before the gauge was set.
-    await waitFor(
-      async () => (await agent.fetch("/v1/agent/metrics")).text(),
-      (metrics) => metrics.includes("consul.agent.tls.cert.expiry"),
-    );
+    // The JSON format has the last complete interval, which may have ended before the gauge was set.
+    const metrics = await (await agent.fetch("/v1/agent/metrics?format=prometheus")).text();
+    assert.match(metrics, /^consul_agent_tls_cert_expiry /m);
   });
 
   scene("a TLS reload does not replace a valid certificate with an expired one", async ({ start, folder, files }) => {
