@@ -26,7 +26,6 @@ describe("the client of a plugin", () => {
     await using agent = await agentWith(({ consul }) => ({ start: () => useEverything(consul) }), {
       listen: "random",
       config: { ...withManagementToken, node_name: "client", server: false },
-      overrides: skipDelays(5000),
     });
     const waiting = await waitForStatus(agent, ({ errorCount }) => errorCount > 0);
     assert.equal(waiting.state, "starting");
@@ -59,7 +58,6 @@ describe("the client of a plugin", () => {
   it("a plugin's start does not wait after a denial that quotes the message of an outage", async () => {
     await using agent = await agentWith(({ consul }) => ({ start: () => consul.kv.put("No cluster leader", "b") }), {
       config: aclConfig,
-      overrides: skipDelays(5000),
     });
     const { lastError } = await waitForStatus(agent, ({ errorCount }) => errorCount > 0);
     assert.match(lastError!.message, /^failed to start: .*Permission denied.*"No cluster leader"/);

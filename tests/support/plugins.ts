@@ -19,7 +19,10 @@ export function waitForStatus(agent: AgentHandle, holds: (status: PluginStatus) 
   return waitFor(async () => statusOf(agent), holds);
 }
 
-/** Makes the agent's timers with exactly these delays fire almost at once. */
+/**
+ * Makes the agent's timers with exactly these delays fire almost at once. Use it only for an agent
+ * without peers, because the timeouts of connections and calls have such delays, too.
+ */
 export function skipDelays(...delays: readonly number[]): readonly Override[] {
   const shorten = (delay: number) => (delays.includes(delay) ? 10 : delay);
   return [override(tokens.clock, (clock) => ({ ...clock, after: (delay, fire) => clock.after(shorten(delay), fire) }))];
