@@ -13,10 +13,6 @@ import { waitFor } from "../support/wait-limit.ts";
 const folder = temporaryFolder();
 const mebibyte = 1024 * 1024;
 const bytesMax = 40 * mebibyte;
-/**
- * Uses Consul's default timeouts, because so much data at once keeps a slow machine busy for longer
- * than quick elections allow.
- */
 const hcl = `limits { kv_max_value_size = ${bytesMax} txn_max_req_len = ${bytesMax} }`;
 const digest = (bytes: string): string => createHash("sha256").update(bytes).digest("hex");
 

@@ -3,6 +3,7 @@ import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { aclConfig, hcl, managementSecret, tokenWith } from "../support/acl.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 /** Sends a GET, or a PUT if there is a body. */
 async function request(agent: AgentHandle, path: string, body?: object, token = managementSecret) {
@@ -75,7 +76,11 @@ describe("a registration that the servers would refuse", () => {
   it("a service with more checks than one command may have reaches the catalog with all of them", async () => {
     await using agent = await createAgent({ listen: "none" });
     await register(agent, { Name: "web", Checks: Array.from({ length: 1001 }, () => ({ TTL: "1h" })) });
-    assert.equal((await list(agent, "health/checks/web")).length, 1001);
+    // A registration waits only a limited time for the catalog.
+    await waitFor(
+      async () => (await list(agent, "health/checks/web")).length,
+      (count) => count === 1001,
+    );
   });
 });
 

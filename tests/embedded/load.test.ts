@@ -55,8 +55,8 @@ describe("tracing load", () => {
     });
 
     const slow = get(client, "/v1/slow?token=hidden");
-    const index = (await get(client, "/v1/kv/watched")).headers.get("X-Consul-Index");
-    await Promise.all([client, server].map((agent) => get(agent, `/v1/kv/watched?index=${index}&wait=1500ms`)));
+    // No request without a wait reads a key, because that could be slow on a busy machine.
+    await Promise.all([client, server].map((agent) => get(agent, "/v1/kv/watched?index=1000000&wait=1500ms")));
     const linesSoFar = lines.length;
     release();
     await slow;
@@ -64,7 +64,7 @@ describe("tracing load", () => {
     const line = await waitFor(async () => lines.slice(linesSoFar).find((one) => one.includes("GET /v1/slow")), Boolean);
     assert.match(line ?? "", /\[WARN\] +agent: Slow request: operation="GET \/v1\/slow" duration=[\d.]+m?s from=\S+/);
     assert.deepEqual(
-      lines.filter((one) => one.includes("Slow request") && /watched|KVS.Get/.test(one) && /duration=1\.[5-9]/.test(one)),
+      lines.filter((one) => one.includes("Slow request") && /watched|KVS.Get/.test(one)),
       [],
     );
   });

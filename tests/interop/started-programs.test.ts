@@ -7,8 +7,9 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, existsSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { after, before, describe, it } from "node:test";
-import { assert } from "../support/harness.ts";
+import { after, before } from "node:test";
+import { until } from "../support/group.ts";
+import { assert, describe, it } from "../support/harness.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { findPeer } from "./peers.ts";
@@ -102,6 +103,10 @@ async function startProbes(program: string) {
   const env = { PROBE_FOLDER: folder, PROBE_EMPTY: "", PROBE_TEXT: "a=b\né" };
   const args = ["-dev", "-config-file=config.json", "-grpc-port=-1"];
   const agent = await RunningAgent.start({ command, args, env, cwd: folder, ready: /Synced check/ });
+  // `consul exec` and `consul lock` create a session, which needs this check of the leader.
+  await until<{ CheckID: string }[]>(agent.ports.http, "/v1/health/state/passing", (checks) =>
+    checks.some(({ CheckID }) => CheckID === "serfHealth"),
+  );
 
   const start = (name: string, words: readonly string[]) => {
     const stdout = openSync(join(folder, `${name}.stdout`), "a");
