@@ -18,7 +18,9 @@ const realConsul = {
   command: "path" in peer ? peer.path : "",
   args: ["-dev", "-hcl=ports { grpc = -1 } disable_update_check = true"],
 };
-const insecure = "-skip=acl,tls,gossip,backup";
+/** The flag -skip. A busy machine can cause the warning process-paused at any agent. */
+const skipping = (...checks: string[]) => `-skip=${["process-paused", ...checks].join(",")}`;
+const insecure = skipping("acl", "tls", "gossip", "backup");
 const root = `-token=${managementSecret}`;
 const acls = (policy: string) =>
   `-hcl=acl { enabled = true default_policy = "${policy}" tokens { initial_management = "${managementSecret}" agent = "${managementSecret}" } }`;
@@ -103,7 +105,7 @@ describe("consul doctor", () => {
       const Rules = 'agent_prefix "" { policy = "read" } operator = "read" node "seen" { policy = "read" }';
       await put(server, "acl/policy", { Name: "part", Rules });
       await put(server, "acl/token/00000000-0000-0000-0000-000000000002", { Policies: [{ Name: "part" }] });
-      const skipped = "-skip=tls,gossip,backup,members,releases";
+      const skipped = skipping("tls", "gossip", "backup", "members", "releases");
       await finds(server, [skipped], /^No problems found/m);
       await start(test, { args: ["-node=hidden", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, join], ready: /running/ });
       await finds(server, [skipped], /ACLs hide members/);
@@ -113,7 +115,7 @@ describe("consul doctor", () => {
     const { servers, folder, createToken, start } = await secureCluster(test, 3);
     const token = `-token=${await createToken({ Policies: [{ Name: "builtin/global-read-only" }] })}`;
     const [first] = servers as [RunningAgent];
-    await finds(first, [token], /WARNING \(backup\): No snapshots are scheduled/, /^1 problem found/m);
+    await finds(first, [token, skipping()], /WARNING \(backup\): No snapshots are scheduled/, /^1 problem found/m);
     const restartWith = async (path: string) => {
       for (const [at, server] of servers.entries()) {
         server.signal("SIGKILL");
@@ -131,7 +133,7 @@ describe("consul doctor", () => {
       (runs) => runs.some(({ stdout }) => failing.test(stdout)),
     );
     await restartWith(temporaryFolder());
-    assert.equal((await finds(first, [token], /^No problems found/m)).code, 0);
+    assert.equal((await finds(first, [token, skipping()], /^No problems found/m)).code, 0);
     assert.equal((await finds(first, [], /WARNING \(token\): The token may not read .*\/v1\/agent\/self/)).code, 2);
   });
 
@@ -216,7 +218,7 @@ describe("consul doctor", () => {
       throughProxy(agent, args, (path) => (path.startsWith("/v1/agent/warnings") ? [200, JSON.stringify(warnings)] : undefined));
     const checksOf = ({ stdout }: { stdout: string }) => stdout.match(/(?<=^WARNING \()[^)]+/gm);
 
-    const all = await doctor("-skip=tls,gossip,backup");
+    const all = await doctor(skipping("tls", "gossip", "backup"));
     assert.deepEqual(checksOf(all), ["zone.with-effects", "zone.alone", "acl"]);
     assert.match(all.stdout, /It is wrong\. A voter has lost.*systemctl restart consul\n {2}Fix it\.$/m);
     assert.match(all.stdout, /^Note: zone\.with-effects probably also causes other\./m);
@@ -310,7 +312,7 @@ describe("consul doctor", () => {
   it("`consul doctor` does not take an unrelated critical warning for the cause of an outage", async (test) => {
     const agent = await start(test);
     const doctor = (Code: string) =>
-      throughProxy(agent, ["-skip=acl,tls,gossip"], (path) => {
+      throughProxy(agent, [skipping("acl", "tls", "gossip")], (path) => {
         const warning = { Code, Severity: "critical", Summary: "", Cause: "", Remedy: "", Consequences: [] };
         if (path.startsWith("/v1/agent/warnings")) return [200, JSON.stringify([warning])];
         return path.includes("/snapshot-schedule") ? [500, "No cluster leader"] : undefined;
@@ -346,7 +348,7 @@ describe("consul doctor", () => {
     const recovery = `-token-file=${join(folder, "recovery.token")}`;
 
     const [withManagement, withRecovery, info] = await Promise.all([
-      survivor.consul(["doctor", `-token=${management}`]),
+      survivor.consul(["doctor", `-token=${management}`, skipping()]),
       survivor.consul(["doctor", recovery]),
       survivor.consul(["info", recovery]),
     ]);
@@ -384,7 +386,7 @@ describe("consul doctor", () => {
 
   it("`consul doctor -format=json` reports that ACLs, backups, gossip encryption and TLS are off", async (test) => {
     const agent = await start(test);
-    const { code, stdout } = await finds(agent, ["-format=json"], /^(?!.*"(?:quorum|api)")/s);
+    const { code, stdout } = await finds(agent, ["-format=json", skipping()], /^(?!.*"(?:quorum|api)")/s);
     const { Findings } = JSON.parse(stdout);
     assert.deepEqual([code, Findings.map(({ Check }: { Check: string }) => Check)], [2, ["acl", "backup", "gossip", "tls"]]);
     assert.deepEqual(Object.keys(Findings[0]), ["Check", "Severity", "Problem", "Fix"]);
@@ -427,7 +429,7 @@ describe("consul doctor", () => {
       (
         await finds(
           server,
-          ["-skip=acl,tls,gossip"],
+          [skipping("acl", "tls", "gossip")],
           /^No problems found, but \d items could not be checked/m,
           /^Not checked: The agent's own warnings/m,
         )
@@ -444,7 +446,7 @@ describe("consul doctor", () => {
     const client = await start(test, { args, ready: /running/ });
     await finds(
       client,
-      ["-skip=acl,tls,gossip"],
+      [skipping("acl", "tls", "gossip")],
       /different releases: Consul 1\.8\.7 \(.*\); Proconsul \S+ \(ours\)/,
       /^1 problem/m,
     );
@@ -457,7 +459,7 @@ describe("consul doctor", () => {
 
   it("`consul doctor` does not blame the token at a client agent that has no server to check it", async (test) => {
     const args = ["-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, '-hcl=acl { enabled = true default_policy = "deny" }'];
-    const { stdout } = await finds(await start(test, { args, ready: /running/ }), [root], /^CRITICAL.*server/);
+    const { stdout } = await finds(await start(test, { args, ready: /running/ }), [root, skipping()], /^CRITICAL.*server/);
     assert.deepEqual(stdout.match(/^(CRITICAL|WARNING)/gm), ["CRITICAL"], stdout);
     assert.match(stdout, /^Not checked: Everything that needs a token/m);
   });

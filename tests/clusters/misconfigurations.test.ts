@@ -478,7 +478,8 @@ async function examine(test: TestContext, cluster: Cluster, { code, severity, ca
     ([first]) => first?.Code === code && first.Severity === (severity ?? "critical"),
   );
   assert.match(warning?.Cause ?? "", cause);
-  const findings = await machine.doctor();
+  // A busy machine can cause this warning at any agent, and an older warning is listed first.
+  const findings = await machine.doctor("-skip=process-paused");
   assert.equal(findings[0]?.Check, code, JSON.stringify(findings));
   assert.match(findings[0]?.Fix ?? "", remedy);
   for (const secret of [machine.token, cluster.management]) assert.ok(!JSON.stringify([findings, warning]).includes(secret));

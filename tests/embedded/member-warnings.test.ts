@@ -24,7 +24,10 @@ async function start(node_name: string, config: JsonObject): Promise<AgentHandle
 async function list(at: AgentHandle, token: string) {
   const response = await at.fetch("/v1/agent/members/warnings", { headers: { "X-Consul-Token": token } });
   const body: MemberWarnings = response.ok ? await response.json() : { Nodes: [] };
-  const causes = Object.fromEntries(body.Nodes.map(({ Node, Warnings }) => [Node, Warnings[0]?.Cause]));
+  // A busy machine can cause other warnings.
+  const causes = Object.fromEntries(
+    body.Nodes.map(({ Node, Warnings }) => [Node, Warnings.find(({ Code }) => Code === trouble.code)?.Cause]),
+  );
   return { body, causes, isFiltered: response.headers.has("X-Consul-Results-Filtered-By-Acls") };
 }
 

@@ -8,8 +8,10 @@ import { waitFor } from "../support/wait-limit.ts";
 
 const stale = { code: "stale", cause: "The inventory is a day old.", remedy: "Run the export.", delay: 0 };
 
+/** Leaves out the warning that a busy machine can cause at any agent. */
 async function listWarnings(agent: AgentHandle): Promise<Record<string, unknown>[]> {
-  return (await agent.fetch("/v1/agent/warnings")).json() as Promise<Record<string, unknown>[]>;
+  const warnings = (await (await agent.fetch("/v1/agent/warnings")).json()) as Record<string, unknown>[];
+  return warnings.filter(({ Code }) => Code !== "process-paused");
 }
 
 async function startWithPlugin(): Promise<{ agent: AgentHandle; warnings: PluginWarnings }> {

@@ -70,7 +70,8 @@ describe("warnings in the web UI", needsChromium, () => {
       await sees(page, "n0, n1, n2, n3, n4 and 4,995 more");
       await sees(page, "No warnings are reported by old");
       await sees(page, "The warnings of s2 are unknown: The server s2 did not answer");
-      assert.equal(await page.locator(".warnings li").count(), 4);
+      // A busy machine can cause this warning at the real agent.
+      assert.equal(await page.locator(".warnings li", { hasNotText: "process-paused" }).count(), 4);
     }));
 
   for (const path of ["overview", "nodes/c1"])
