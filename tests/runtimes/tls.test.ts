@@ -314,7 +314,7 @@ describe("HTTPS", () => {
     copyFileSync(next.key_file, files.key_file);
     await logged(/A certificate expires soon.*in 9 days/);
     assert.ok(await showsNext());
-    // The JSON format has the last complete interval, which may have ended before the gauge was set.
+    // The JSON format has the last complete interval, which may be older than the gauge.
     const metrics = await (await agent.fetch("/v1/agent/metrics?format=prometheus")).text();
     assert.match(metrics, /^consul_agent_tls_cert_expiry /m);
   });
