@@ -6,7 +6,7 @@
 //   CONSUL_AS_BUILT=1              uses the last build, even if files have changed since
 const { existsSync } = require("node:fs");
 const { join } = require("node:path");
-const { chosenRuntime, isStale, root, thisRuntime } = require("./setup/clone.cjs");
+const { chosenRuntime, invokingRuntime, isStale, root, thisRuntime } = require("./setup/clone.cjs");
 
 // scripts/consul has hidden this variable from Node. The program reads that file when it needs TLS.
 if (process.env.CONSUL_EXTRA_CA_CERTS) process.env.NODE_EXTRA_CA_CERTS = process.env.CONSUL_EXTRA_CA_CERTS;
@@ -19,7 +19,7 @@ const isBuilt = process.env.CONSUL_AS_BUILT ? existsSync(join(root, "dist/.built
 const isDevAgent = args[0] === "agent" && args[1] === "-dev";
 if (isDevAgent) {
   const commands = { node: "npm run -s consul --", bun: "bun run --silent consul", deno: "deno task -q consul" };
-  process.env.CONSUL_UI_COMMAND ??= commands[thisRuntime];
+  process.env.CONSUL_UI_COMMAND ??= commands[invokingRuntime];
 }
 
 /** Few commands need these steps, so they are loaded on demand. */

@@ -8,11 +8,14 @@ const runtimeNames = ["node", "bun", "deno"];
 /** The runtime that runs this script. */
 const thisRuntime = "Bun" in globalThis ? "bun" : "Deno" in globalThis ? "deno" : "node";
 
-/** The runtime that the user wants. `bun start` means Bun, even where it has started Node. */
+/** The runtime of the command that the user typed: Bun for `bun start`, even if it started Node. */
+const invokingRuntime = /^(bun|deno)\//.exec(process.env.npm_config_user_agent ?? "")?.[1] ?? thisRuntime;
+
+/** The runtime that the user wants. */
 function chosenRuntime() {
-  const { CONSUL_RUNTIME: named, npm_config_user_agent: packageManager = "" } = process.env;
+  const named = process.env.CONSUL_RUNTIME;
   if (named && !runtimeNames.includes(named)) throw new Error(`CONSUL_RUNTIME is '${named}'; it can be node, bun or deno`);
-  return named || (/^(bun|deno)\//.exec(packageManager)?.[1] ?? thisRuntime);
+  return named || invokingRuntime;
 }
 
 /** True if a build's stamp file is missing, or older than one of the paths that it lists. */
@@ -31,4 +34,4 @@ function isStale(stamp) {
   }
 }
 
-module.exports = { chosenRuntime, isStale, root, runtimeNames, thisRuntime };
+module.exports = { chosenRuntime, invokingRuntime, isStale, root, runtimeNames, thisRuntime };
