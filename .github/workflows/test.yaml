@@ -39,7 +39,7 @@ jobs:
         env:
           CONSUL_RUNTIME: ${{ matrix.runtime }}
       - name: Upload the logs of failed jobs
-        if: failure()
+        if: failure() || cancelled()
         uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: logs-${{ matrix.runtime }}-${{ matrix.os }}
@@ -59,7 +59,7 @@ jobs:
           node-version: "20.16"
       - run: npm test
       - name: Upload the logs of failed jobs
-        if: failure()
+        if: failure() || cancelled()
         uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: logs-oldest-node
@@ -93,7 +93,7 @@ jobs:
           init-shell: none
       - run: scripts/test --all --shard ${{ matrix.shard }}/${{ strategy.job-total }}
       - name: Upload the logs of failed jobs
-        if: failure()
+        if: failure() || cancelled()
         uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: logs-shard-${{ matrix.shard }}

@@ -102,5 +102,6 @@ export function judge(job, { status, output, timeout }) {
   counts.skipped = Math.max(counts.skipped, inapplicable, output.match(/^ *﹣ /gm)?.length ?? 0);
   if (counts.skipped > inapplicable || output.includes("SKIPPED: "))
     return maySkip ? result("skipped") : result("failed", "CI=true allows no skipped test that applies to this system");
+  if (counts.passed + counts.skipped === 0) return result("failed", "it has run no test");
   return result("passed");
 }

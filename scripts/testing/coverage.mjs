@@ -1,8 +1,8 @@
 // Measures which lines of the product the tests execute, with V8's counters and
 // monocart-coverage-reports.
-import { rmSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { portablePath } from "../setup/process.mjs";
 import { installTool } from "../setup/tools.mjs";
@@ -34,8 +34,8 @@ export class Coverage {
       logging: "error",
       outputDir: reportFolder,
       cleanCache: true,
-      // These are Istanbul's reports. The library's own count a file of types as covered.
-      reports: ["html", "lcovonly"],
+      // These are Istanbul's reports. The library's own figures count types as covered lines.
+      reports: ["html", "lcovonly", "json-summary"],
       entryFilter: ({ url }) => url.startsWith(pathToFileURL(outdir).href),
       sourceFilter: isProductFile,
       all: { dir: folders, transformer: removeTypes },
@@ -60,11 +60,13 @@ export class Coverage {
     const results = await this.#report.generate();
     if (results === undefined) return "No coverage was measured, because no test ran on Node.";
 
+    const { total, ...byFile } = JSON.parse(readFileSync(join(reportFolder, "coverage-summary.json"), "utf8"));
     const rows = folders.map((folder) => {
-      const files = results.files.filter(({ sourcePath }) => sourcePath.startsWith(`${folder}/`));
-      return formatRow(folder, files);
+      const files = Object.keys(byFile).filter((file) => portablePath(relative(".", file)).startsWith(`${folder}/`));
+      const summaries = files.map((file) => byFile[file]);
+      return formatRow(folder, summaries);
     });
-    return [...rows, formatRow("total", results.files), `The report is ${reportFolder}/index.html.`].join("\n");
+    return [...rows, formatRow("total", [total]), `The report is ${reportFolder}/index.html.`].join("\n");
   }
 }
 
@@ -77,9 +79,9 @@ async function removeTypes(entry) {
   entry.sourceMap = JSON.parse(map);
 }
 
-function formatRow(name, files) {
+function formatRow(name, summaries) {
   const [lines, branches] = ["lines", "branches"].map((unit) => {
-    const sum = (count) => files.reduce((total, { summary }) => total + summary[unit][count], 0);
+    const sum = (count) => summaries.reduce((total, summary) => total + summary[unit][count], 0);
     const percent = (100 * sum("covered")) / Math.max(sum("total"), 1);
     return `${percent.toFixed(1).padStart(5)} % of ${String(sum("total")).padStart(6)} ${unit}`;
   });

@@ -29,7 +29,8 @@ export function runJob({ command: [program, ...args], env, timeoutSeconds }, onO
   const folder = mkdtempSync(join(tmpdir(), "pc-"));
   // Some tests act as other users.
   chmodSync(folder, 0o755);
-  const progressLog = join(folder, "progress.log");
+  // It is outside the folder, which a test may empty.
+  const progressLog = `${folder}.log`;
   const started = performance.now();
   const child = spawn(program, args, {
     env: { ...env, TEST_PROGRESS_LOG: progressLog, ...(isWindows ? { TEMP: folder, TMP: folder } : { TMPDIR: folder }) },

@@ -154,7 +154,8 @@ async function runJobs(chosen, { filters, resume, repeat }, { saved, coverage } 
   await Promise.all([building, running]);
   if (isInterrupted) process.exit(130);
 
-  for (const job of chosen.filter((job) => report.hasPassed(job))) clearFailure(job);
+  const existingTests = filesEndingWith(".test.ts");
+  for (const job of chosen) if (!report.hasFailed(job)) clearFailure(job, existingTests);
   return report.finish(await coverage?.finish());
 }
 

@@ -45,9 +45,9 @@ export class Report {
     this.#print(`FAILED ${title}: ${result.reason}. Its output is in ${log}`);
   }
 
-  /** True if every run of this job has passed. */
-  hasPassed({ title }) {
-    return this.#results.every(({ job, verdict }) => job.title !== title || verdict === "passed");
+  /** True if any run of this job has failed. */
+  hasFailed({ title }) {
+    return this.#results.some(({ job, verdict }) => job.title === title && verdict === "failed");
   }
 
   /**

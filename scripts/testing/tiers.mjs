@@ -186,7 +186,7 @@ const ciTests = [
  * timeout only stops tests that hang. A test with real processes gets more than `waitLimit`, so
  * that the wait fails first and says what it was waiting for.
  */
-const timeouts = { unit: 120, process: 300, download: 600, long: 3600 };
+const timeouts = { unit: 120, process: 300, download: 600, gate: 600, long: 3600 };
 
 /**
  * Returns the jobs of a run. A job has `title`, `runtime` and either `gate`, the name of a static
@@ -255,7 +255,7 @@ function tierTestJobs(tests, { tier, filters, runtime, watch }) {
 /** Deno downloads the runtime of its executables from its makers, unless DENORT_BIN names it. */
 const isAvailable = ({ runtime, env }) => !(runtime === "deno" && env?.CONSUL_AS_EXECUTABLE && !process.env.DENORT_BIN);
 
-const gateJob = (gate, runtime) => ({ title: `check ${gate}`, gate, runtime, timeoutSeconds: timeouts.download });
+const gateJob = (gate, runtime) => ({ title: `check ${gate}`, gate, runtime, timeoutSeconds: timeouts.gate });
 
 function timeoutOf({ name, isUnit }, tier) {
   if (tier === "long") return timeouts.long;

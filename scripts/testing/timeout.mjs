@@ -1,12 +1,12 @@
 // Detects a test that hangs, from the log that tests/support/progress.ts writes.
-import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 
 const pollMillis = 500;
 
 /**
  * Creates the file `log`, and calls `onTimeout` with a message once no test has started or ended
  * for `timeoutSeconds`. That also covers hooks, and a process that does not exit after its tests.
- * Returns a function that stops watching.
+ * Returns a function that stops watching, and removes the file.
  */
 export function watchProgress(log, timeoutSeconds, onTimeout) {
   writeFileSync(log, "");
@@ -22,7 +22,11 @@ export function watchProgress(log, timeoutSeconds, onTimeout) {
     clearInterval(timer);
     onTimeout(`it timed out after ${timeoutSeconds} s${describePosition(log)}`);
   }, pollMillis);
-  return () => clearInterval(timer);
+
+  return () => {
+    clearInterval(timer);
+    rmSync(log, { force: true });
+  };
 }
 
 function describePosition(log) {
