@@ -64,6 +64,8 @@ export class AgentTls {
   #edition = 0;
   #onChange: (() => void) | undefined;
   #unfollow: (() => void) | undefined;
+  /** Settles when the files have been read for the last change. */
+  #reading: Promise<void> = Promise.resolve();
   #isStopped = false;
 
   constructor(runtime: Runtime, config: AgentConfig, logger: Logger, warnings: WarningSink) {
@@ -104,7 +106,7 @@ export class AgentTls {
     this.#unfollow?.();
     const paths = new Set([...pathsOf(loaded.config.rpc), ...pathsOf(loaded.config.https)]);
     if (paths.size > 0 && !this.#isStopped)
-      this.#unfollow = this.#runtime.fileWatch?.follow([...paths], () => void this.#readAgain());
+      this.#unfollow = this.#runtime.fileWatch?.follow([...paths], () => this.#onFilesChanged());
   }
 
   stop(): void {
@@ -206,6 +208,11 @@ export class AgentTls {
   get #port(): Tls {
     assert(this.#runtime.tls !== undefined, "an agent that needs TLS does not start without it");
     return this.#runtime.tls;
+  }
+
+  /** Reads run one after the other, because a slow one could undo the result of a later one. */
+  #onFilesChanged(): void {
+    this.#reading = this.#reading.then(() => this.#readAgain());
   }
 
   async #readAgain(): Promise<void> {

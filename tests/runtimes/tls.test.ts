@@ -28,8 +28,11 @@ import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { helloOf } from "../support/hello.ts";
 import { joinCodesAt } from "../support/join-codes.ts";
+import { deferred } from "../support/plugins.ts";
+import { RaisedWarnings } from "../support/raised-warnings.ts";
 import { slowTest } from "../support/repetitions.ts";
 import { tlsFiles, verifyAll } from "../support/tls-files.ts";
+import { settle } from "../support/virtual-clock.ts";
 import { waitFor, waitLimit } from "../support/wait-limit.ts";
 
 const runtime = createNodeApiRuntime({ name: "node" }, { logSink: () => {} });
@@ -348,6 +351,31 @@ describe("HTTPS", () => {
 });
 
 describe("an agent's certificates", () => {
+  scene("a slow read of good certificate files does not clear the warning about a later change", async ({ folder, files }) => {
+    let onChange = (): void => {};
+    function follow(_paths: readonly string[], changed: () => void): () => void {
+      onChange = changed;
+      return () => {};
+    }
+    const fragments = [JSON.stringify({ ...files, data_dir: folder, bind_addr: "127.0.0.1" })];
+    const config = await loadConfig({ ...emptySources, fragments }, runtime.host);
+    const warnings = new RaisedWarnings();
+    const tls = new AgentTls({ ...runtime, fileWatch: { follow } }, config, runtime.logger, warnings);
+    await tls.start();
+    const good = await tls.load(config.tls);
+
+    const slowRead = deferred<typeof good>();
+    const reads = [() => slowRead.promise, () => Promise.reject(new Error("garbage"))];
+    tls.load = () => reads.shift()!();
+    onChange();
+    onChange();
+    await settle();
+    slowRead.resolve(good);
+    await settle();
+
+    assert.deepEqual(warnings.names, ["certificate-files-unusable"]);
+  });
+
   scene("DNS over TLS answers clients without a certificate, even under verify_incoming", async ({ start }) => {
     const agent = await start({ ...verifyAll, ports: { dns_tls: 0 } });
     const stream = await runtime.tls.wrap(await connect(agent, "dns_tls"), "client", { ...showing(), protocols: ["dot"] });
