@@ -207,9 +207,6 @@ export function chooseJobs(tests, options) {
   return all.filter((job, at) => at % shard.count === shard.index - 1 && isAvailable(job));
 }
 
-/** The first tier that runs a test file, such as "core/go/text". */
-export const firstTierOf = (test) => rows.find(({ files }) => files.test(test))?.once;
-
 const matches = (test, filter) => `tests/${test}.test.ts`.includes(filter);
 const isChosen = (test, filters) => filters.length === 0 || filters.some((filter) => matches(test, filter));
 

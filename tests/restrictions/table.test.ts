@@ -17,7 +17,10 @@ describe("the list of restrictions", () => {
 
   // `scripts/check style` verifies that the files exist.
   it("`npm test` runs every test file that restrictions.md cites", async () => {
-    const { firstTierOf } = await import(pathToFileURL(join(root, "scripts/testing/tiers.mjs")).href);
-    for (const test of testsCitedIn(page)) assert.equal(firstTierOf(test), "default", test);
+    const { chooseJobs } = await import(pathToFileURL(join(root, "scripts/testing/tiers.mjs")).href);
+    const cited = [...new Set(testsCitedIn(page))];
+    const options = { tier: "default", filters: [], runtime: "node", shard: { index: 1, count: 1 } };
+    const jobs: readonly { readonly tests?: readonly string[] }[] = chooseJobs(cited, options);
+    assert.deepEqual(jobs.flatMap(({ tests = [] }) => tests).sort(), cited.sort());
   });
 });
