@@ -32,6 +32,21 @@ describe("the settings of DNS", () => {
         );
   });
 
+  itInSimulation("DNS stops serving a cached prepared query as soon as its token loses its policy", async (simulation) => {
+    const server = await simulation.startServer(denyByDefault);
+    await register(server, "192.0.2.1", "passing");
+    await server.call("/v1/query", { method: "POST", body: { Name: "web", Service: { Service: "web" } } });
+    const { secret, policy } = await server.createToken("service:web:read node_prefix::read");
+    await server.reload([
+      denyByDefault,
+      `acl { tokens { dns = "${secret}" } } dns_config { use_cache = true cache_max_age = "1h" }`,
+    ]);
+    assert.deepEqual(await server.lookUp("web.query.consul"), ["192.0.2.1"]);
+
+    await server.call(`/v1/acl/policy/${policy}`, { method: "DELETE" });
+    assert.equal(await server.lookUp("web.query.consul"), "NXDOMAIN");
+  });
+
   itInSimulation("only_passing and a_record_limit apply to cached DNS responses after a reload", async (simulation) => {
     const server = await simulation.startServer();
     await register(server, "192.0.2.1", "passing");

@@ -192,6 +192,8 @@ describe("secrets in the configuration", () => {
       encrypt = "${gossipKey}="
       log_level = "trace"
       retry_join_wan = ["provider=digitalocean tag_name=a api_token=SECRET-1"]
+      retry_join = ["provider=digitalocean tag_name=a api_token=SECRET-20"]
+      http_config { response_headers { "X-Api-Key" = "SECRET-21" } }
       atlas_token = "SECRET-2"
       acl { tokens {
         default = "SECRET-3${edition}" agent = "SECRET-4${edition}" agent_recovery = "SECRET-5${edition}"

@@ -56,6 +56,19 @@ describe("the HTTP listener", () => {
     await server.start('unix_sockets { mode = "660" }');
     assert.equal(statSync(path).mode & 0o777, 0o660);
   });
+
+  for (const [key, error] of [
+    ["user", /unknown user no-such-name/],
+    ["group", /invalid group specified: no-such-name/],
+  ] as const)
+    itExceptOn(
+      { win32: "Windows has no file owners" },
+      `an agent does not start if it cannot apply unix_sockets.${key}`,
+      async (test) => {
+        const address = `addresses { http = "unix://${join(temporaryFolder(), "s")}" }`;
+        await assert.rejects(startAgent(test, address, `unix_sockets { ${key} = "no-such-name" }`), error);
+      },
+    );
 });
 
 describe("the options of createAgent", () => {

@@ -1,7 +1,10 @@
 /** The fields of auth methods and binding rules. tests/plugins/acl has the signatures. */
 import { after, before } from "node:test";
+import { override, tokens as ports } from "../../adapters/compose/tokens.ts";
 import type { AgentHandle } from "../../adapters/node/embed.ts";
+import type { HttpClient } from "../../core/ports/http.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
+import { utf8 } from "../../core/values/bytes.ts";
 import { Authenticator } from "../../plugins/acl/login/login.ts";
 import { recordingLogger } from "../core/endpoints/rpc-pair.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -219,4 +222,44 @@ describe("logins at a client agent", () => {
       assert.deepEqual(await Promise.all(tokens.map((token) => isValidAt(agent, token))), [false, true, true]);
     await assert.rejects(manage(client, "PUT acl/token", { AuthMethod: method.Name }), /disallowed outside of Login/);
   });
+});
+
+describe("a login that waits for the keys of its issuer", () => {
+  for (const record of ["binding rule", "auth method"])
+    it(`a login gets no token if its ${record} is restricted while its JWT is being verified`, async () => {
+      let onRequest = async (): Promise<unknown> => undefined;
+      const httpClient: HttpClient = {
+        async request() {
+          await onRequest();
+          return {
+            status: 200,
+            statusText: "",
+            headers: {},
+            body: utf8(JSON.stringify({ keys: [issuer.jwk] })),
+            truncated: false,
+          };
+        },
+      };
+      await using cluster = new MemoryCluster();
+      const server = await cluster.startServer(
+        "server",
+        {},
+        { overrides: [override(ports.port("httpClient"), () => httpClient)] },
+      );
+      const method = await manage(server, "PUT acl/auth-method", {
+        Name: "m",
+        Type: "jwt",
+        Config: { JWKSURL: "https://id.test/keys" },
+      });
+      const rule = await manage(server, "PUT acl/binding-rule", { AuthMethod: "m", BindType: "service", BindName: "web" });
+
+      const Config = { JWTValidationPubKeys: [otherIssuer.pem] };
+      onRequest = () =>
+        record === "binding rule"
+          ? manage(server, `DELETE acl/binding-rule/${rule.ID}`)
+          : manage(server, "PUT acl/auth-method/m", { ...method, Config });
+      const BearerToken = await signAt(cluster.clock.wall(), {});
+      const { body } = await send(server, "", "POST acl/login", { AuthMethod: "m", BearerToken });
+      assert.match(JSON.stringify(body), /the auth method has just changed/);
+    });
 });

@@ -138,6 +138,7 @@ export class MemoryCluster {
         override(tokens.port("streams"), () => this.#network.streams(machine)),
         override(tokens.port("datagrams"), () => this.#network.datagrams(machine)),
         override(tokens.port("httpServer"), () => undefined),
+        ...(options.overrides ?? []),
       ],
     });
     this.#agents.push(agent);

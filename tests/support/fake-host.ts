@@ -19,6 +19,8 @@ export class FakeHost implements Host {
   readonly pid = 4242;
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string>>;
+  /** The mode with which each file was created, by the path that it had then. */
+  readonly modes = new Map<string, number | undefined>();
   readonly #stdin: Bytes;
   readonly #files: Map<string, Bytes>;
   #stdout: Bytes[] = [];
@@ -70,12 +72,13 @@ export class FakeHost implements Host {
   async *readPieces(path: string): AsyncGenerator<Bytes> {
     yield await this.readFile(path);
   }
-  async writeFile(path: string, content: ByteContent): Promise<void> {
+  async writeFile(path: string, content: ByteContent, mode?: number): Promise<void> {
+    if (!this.#files.has(path)) this.modes.set(path, mode);
     this.#files.set(path, content instanceof Uint8Array ? content : await readWhole(content));
   }
-  async createFile(path: string, content: ByteContent): Promise<void> {
+  async createFile(path: string, content: ByteContent, mode?: number): Promise<void> {
     if (this.#files.has(path)) throw new AgentError("rejected", { message: `open ${path}: file exists` });
-    await this.writeFile(path, content);
+    await this.writeFile(path, content, mode);
   }
   async appendFile(path: string, content: Bytes): Promise<void> {
     this.#files.set(path, concat([this.#files.get(path) ?? utf8(""), content]));

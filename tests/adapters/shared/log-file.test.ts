@@ -39,6 +39,11 @@ async function scene(options: Partial<LogFileOptions> & { readonly files?: Recor
 }
 
 describe("a log file", () => {
+  it("only the owner and the group of a log file can read it", async () => {
+    const { host } = await scene();
+    assert.deepEqual([...host.modes.values()], [0o640]);
+  });
+
   const names: readonly (readonly [path: string, file: string])[] = [
     ["log/", "consul-1700000000000000000.log"],
     ["log/my.txt", "my-1700000000000000000.txt"],

@@ -117,6 +117,7 @@ describe("remote execution", () => {
     const file = "/tmp/rexec-unique";
     assert.deepEqual(started[0]?.argv, { line: `'${file}'`, shell: "user" });
     assert.equal(text(await host.readFile(file)), "echo hi\n");
+    assert.equal(host.modes.get(file), 0o700, "no other user can read or change the script");
     end({ kind: "exited", code: 0 });
     await quiet();
     await assert.rejects(host.readFile(file));

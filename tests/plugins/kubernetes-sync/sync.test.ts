@@ -17,6 +17,7 @@ function setUp() {
   const catalog = new Catalog();
   const clock = new VirtualClock();
   const logged = [] as string[];
+  const listed: string[] = [];
   const watchers = new Map<string, (object: Json, isDeleted: boolean) => void>();
   const apply = (command: Command) => catalog.apply(catalog.lastIndex + 1, command);
   const warnings = new RaisedWarnings();
@@ -35,8 +36,9 @@ function setUp() {
   async function lead(block: object = {}, { listTime = 0, isApiAway = false, objects = [] as object[] } = {}): Promise<void> {
     cancel.abort();
     cancel = new CancelSource();
-    const openClient: InformerContext["openClient"] = async ({ apiVersion, resource }) => ({
+    const openClient: InformerContext["openClient"] = async ({ apiVersion, resource, namespace }) => ({
       async list(visit) {
+        listed.push(`${resource} in ${namespace ?? "all namespaces"}`);
         await (isApiAway ? new Promise(() => {}) : pause(clock, listTime));
         for (const object of objects) if ("spec" in object === (resource === "services")) visit(object as Json);
         return "1";
@@ -67,6 +69,7 @@ function setUp() {
     catalog,
     clock,
     logged,
+    listed,
     warnings,
     apply,
     lead,
@@ -184,6 +187,14 @@ describe("the loop of the Kubernetes sync", () => {
     assert.deepEqual(left(), ["web", "db"]);
     await lead({ shared_services: ["prod/db"] }, { isApiAway: true });
     assert.deepEqual(left(), ["db"]);
+  });
+
+  it("the sync lists only the watch_namespaces, or the whole cluster without any", async () => {
+    const { lead, listed } = setUp();
+    await lead({ watch_namespaces: ["a", "b"] });
+    assert.deepEqual(listed.splice(0).sort(), ["endpointslices in a", "endpointslices in b", "services in a", "services in b"]);
+    await lead({ watch_namespaces: [] });
+    assert.deepEqual(listed.sort(), ["endpointslices in all namespaces", "services in all namespaces"]);
   });
 
   it("the sync registers the DNS Service of kube-system, whose ports share a number", async () => {
