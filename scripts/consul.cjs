@@ -6,7 +6,8 @@
 //   CONSUL_AS_BUILT=1              uses the last build, even if files have changed since
 const { existsSync } = require("node:fs");
 const { join } = require("node:path");
-const { chosenRuntime, invokingRuntime, isStale, root, thisRuntime } = require("./setup/clone.cjs");
+const { chosenRuntime, invokingRuntime, root, thisRuntime } = require("./setup/clone.cjs");
+const { isStale } = require("./setup/stamp.cjs");
 
 // scripts/consul has hidden this variable from Node. The program reads that file when it needs TLS.
 if (process.env.CONSUL_EXTRA_CA_CERTS) process.env.NODE_EXTRA_CA_CERTS = process.env.CONSUL_EXTRA_CA_CERTS;

@@ -1,9 +1,10 @@
 // Builds dist/, which has the program with one entry per runtime. scripts/prepare runs this script.
 import { isAscii } from "node:buffer";
-import { chmodSync, existsSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { libraryEntries } from "../packaging/manifest.mjs";
 import { filesBelow, root } from "../setup/process.mjs";
+import { stampLines } from "../setup/stamp.cjs";
 import { build, bundledFiles } from "./bundle.mjs";
 import { common, trimBarrels } from "./options.mjs";
 import { builtinsWithoutRequire, markComputedImports } from "./rebundling.mjs";
@@ -39,9 +40,16 @@ for (const runtime of ["node", "bun", "deno"]) {
 // The other entries of the package are the same for all runtimes. All entries share chunks. So
 // there is one class AgentError and one `httpRoutes`, whichever entry they are imported from.
 for (const { source, imported } of libraryEntries()) entryPoints[basename(imported.default, ".mjs")] ??= source;
+
+const below = (folder) => [folder, ...filesBelow(folder).map((name) => `${folder}/${name}`)];
+const settings = ["package.json", "package-lock.json", "tsconfig.json"];
+const sources = [...["core", "adapters", "plugins", "scripts/build"].flatMap(below), ...settings];
+// The times are read first, so that an edit during the build causes another build. Some editors
+// lock a file with a symbolic link that leads nowhere.
+const sourceStamps = stampLines(sources.filter(existsSync));
+
 // Builds into another folder first, and then moves it. A program that starts in the meantime
 // finds either the complete old build or the complete new one.
-const stampedBefore = Date.now() / 1000;
 rmSync(outdir, { recursive: true, force: true });
 // The rendezvous server is one file without `node:` imports, because it also runs at the edge.
 const { rendezvous, client, fetch, web, edge, ...sharing } = entryPoints;
@@ -132,12 +140,8 @@ writeFileSync(join(outdir, ".empty.toml"), "");
 writeFileSync(join(outdir, ".empty.json"), "{}");
 // The licence notices and the SBOM are made from this list.
 writeFileSync(join(outdir, ".bundled"), [...bundledFiles].filter(existsSync).join("\n"));
-const below = (folder) => [folder, ...filesBelow(folder).map((name) => `${folder}/${name}`)];
-const settings = ["package.json", "package-lock.json", "tsconfig.json"];
-const sources = [...["core", "adapters", "plugins", "scripts/build"].flatMap(below), ...settings];
-// Some editors lock a file with a symbolic link that leads nowhere.
-writeFileSync(join(outdir, ".built"), sources.filter(existsSync).join("\n"));
-// A file that changed during the build must count as newer than the build.
-utimesSync(join(outdir, ".built"), stampedBefore, stampedBefore);
+// The stamp is created before the time of its folder is read, and filled in afterwards.
+writeFileSync(join(outdir, ".built"), "");
 rmSync(resolve("dist"), { recursive: true, force: true });
 renameSync(outdir, resolve("dist"));
+writeFileSync("dist/.built", [...sourceStamps, ...stampLines(["dist", "dist/chunks"])].join("\n"));

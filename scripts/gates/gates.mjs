@@ -4,7 +4,9 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { sourceCondition } from "../packaging/manifest.mjs";
-import { run as runProgram } from "../setup/process.mjs";
+import { directDependencies, lockFileFor } from "../setup/dependencies.mjs";
+import { run as runProgram, thisRuntime } from "../setup/process.mjs";
+import { prepareProgram } from "../setup/program.mjs";
 import { runtimePath, scriptCommand } from "../setup/runtimes.mjs";
 import { installTool } from "../setup/tools.mjs";
 import { plantedWideComment, wideProse } from "./comments.mjs";
@@ -77,6 +79,7 @@ export const gates = {
   },
   package: {
     "the npm package passes publint and Are the Types Wrong": lintPackage,
+    "npm start installs every library that the program bundles": unlistedLibraries,
   },
   deno: {
     async "the sources pass deno check"() {
@@ -103,7 +106,7 @@ async function lintPackage() {
   const tools = join(await installTool("package-linters"), "node_modules/.bin");
   const folder = mkdtempSync(join(tmpdir(), "proconsul-"));
   try {
-    const failures = run(["npm", "pack", "--pack-destination", folder]);
+    const failures = run(["npm", "pack", "--ignore-scripts=false", "--pack-destination", folder]);
     if (failures.length > 0) return failures;
     const tarball = join(folder, readdirSync(folder)[0]);
     return [
@@ -113,6 +116,18 @@ async function lintPackage() {
   } finally {
     rmSync(folder, { recursive: true });
   }
+}
+
+/** A clone with all development packages builds even if the list of `npm start` lacks one. */
+async function unlistedLibraries() {
+  await prepareProgram(thisRuntime);
+  const [manifest, lock] = ["package.json", "package-lock.json"].map((file) => JSON.parse(read(file).text));
+  const { packages } = lockFileFor(directDependencies(manifest, {}), lock);
+  const installed = new Set(Object.keys(packages).map((path) => path.split("node_modules/").at(-1)));
+
+  const bundled = read("dist/.bundled").text.match(/(?<=node_modules\/)(?:@[^/]+\/)?[^/]+(?!.*node_modules)(?=\/)/g);
+  const unlisted = [...new Set(bundled)].filter((name) => !installed.has(name));
+  return unlisted.map((name) => `${name} is bundled; add it to ofProgram in scripts/setup/dependencies.mjs`);
 }
 
 function run([command, ...args]) {

@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path/posix";
 
-/** Tools leave such files in the folders of examples. */
-export const isLeftover = (name) => name.startsWith(".") || name === "node_modules";
+/** Tools and examples leave such files behind. `files` in package.json excludes the same names. */
+export const isLeftover = (name) => /^\.|^(?:node_modules|data|dist)$|\.(?:key|pem|tgz)$/.test(name);
 
 /**
  * Returns the paths of the README, of the examples, and of all files that they reach by links.

@@ -1,11 +1,11 @@
 // Builds the files of the npm package that are not in Git: dist/, types/, the licence notices and
 // the SBOM. package.json lists all files of the package.
 import { writeFileSync } from "node:fs";
-import { isStale } from "../setup/clone.cjs";
 import { withLock } from "../setup/lock.mjs";
 import { installPackages } from "../setup/packages.mjs";
 import { filesBelow, root, thisRuntime } from "../setup/process.mjs";
 import { prepareProgram } from "../setup/program.mjs";
+import { isStale, stampLines } from "../setup/stamp.cjs";
 import { writeDeclarations } from "./declarations.mjs";
 import { noticesFile, readManifest, sbomFile } from "./manifest.mjs";
 
@@ -38,8 +38,11 @@ async function writeInventory() {
   writeFileSync(sbomFile, formatSbom({ version, contents: [[`${name}-${version}.tgz`, libraries]] }));
 }
 
-/** dist/.built stands for the sources. The outputs are listed in case one is deleted. */
+/** dist/.built stands for the sources. The outputs are listed in case one is edited or deleted. */
 function writeStamp() {
-  const scripts = filesBelow("scripts/packaging").map((file) => `scripts/packaging/${file}`);
-  writeFileSync(stampFile, ["dist/.built", ...scripts, noticesFile, sbomFile].join("\n"));
+  // This changes the time of the stamp's folder, so it comes first.
+  writeFileSync(stampFile, "");
+  const below = (folder) => [folder, ...filesBelow(folder).map((file) => `${folder}/${file}`)];
+  const paths = ["dist/.built", ...below("scripts/packaging"), ...below("types"), noticesFile, sbomFile];
+  writeFileSync(stampFile, stampLines(paths.filter((path) => path !== stampFile)).join("\n"));
 }

@@ -106,7 +106,7 @@ await runScript("release", async () => {
   if (readdirSync(folder).length > 0) throw new Error(`${folder} is not empty; empty it, or name another folder`);
   const release = { folder, name: `proconsul-${currentVersion()}` };
   const steps = [
-    ["the npm package", () => run("npm", ["pack", "--pack-destination", folder])],
+    ["the npm package", () => run("npm", ["pack", "--ignore-scripts=false", "--pack-destination", folder])],
     ["the Helm chart", () => buildChart(release)],
     ["the playground", () => buildPlayground(release)],
     ["the site", () => buildSite(release)],

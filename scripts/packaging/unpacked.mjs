@@ -23,7 +23,9 @@ await runScript("package", async () => {
   const included = [...implicitFiles, ...files.filter((entry) => !entry.startsWith("!"))];
   // The patterns of `files` exclude only leftovers. Its other exclusions are plain paths.
   const isExcluded = (path) => isLeftover(basename(path)) || files.includes(`!${portablePath(relative(root, path))}`);
-  for (const entry of included)
-    cpSync(join(root, entry), join(destination, entry), { recursive: true, filter: (path) => !isExcluded(path) });
+  for (const entry of included) {
+    const source = join(root, entry);
+    cpSync(source, join(destination, entry), { recursive: true, filter: (path) => path === source || !isExcluded(path) });
+  }
   console.log(destination);
 });

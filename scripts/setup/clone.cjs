@@ -1,5 +1,4 @@
 // The facts about a clone that scripts/consul.cjs needs at every command.
-const fs = require("node:fs");
 const { resolve } = require("node:path");
 
 const root = resolve(__dirname, "../..");
@@ -18,20 +17,4 @@ function chosenRuntime() {
   return named || invokingRuntime;
 }
 
-/** True if a build's stamp file is missing, or older than one of the paths that it lists. */
-function isStale(stamp) {
-  // Deno's imitation of node:fs takes three times as long.
-  const modified = (path) => (globalThis.Deno ?? fs).statSync(`${root}/${path}`).mtime.getTime();
-  try {
-    const built = modified(stamp);
-    const now = Date.now();
-    // A file that is dated in the future would cause a build at every command.
-    const isNewer = (time) => time > built && time <= now + 1;
-    return fs.readFileSync(`${root}/${stamp}`, "utf8").split("\n").map(modified).some(isNewer);
-  } catch (error) {
-    if (error.code === "ENOENT") return true;
-    throw error;
-  }
-}
-
-module.exports = { chosenRuntime, invokingRuntime, isStale, root, runtimeNames, thisRuntime };
+module.exports = { chosenRuntime, invokingRuntime, root, runtimeNames, thisRuntime };

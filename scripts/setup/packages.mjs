@@ -2,7 +2,17 @@
 //
 // A package manager removes from node_modules whatever it was not asked for. So it works in an
 // empty folder, and only packages that are missing or have another version are moved from there.
-import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { basename, dirname, join, posix } from "node:path";
 import { directDependencies, lockFileFor } from "./dependencies.mjs";
 import { withLock } from "./lock.mjs";
@@ -32,15 +42,15 @@ const installers = {
  */
 export async function installPackages({ dev = false, packaging = false }) {
   const dependencies = directDependencies(readJson(join(root, "package.json")), { dev, packaging });
-  if (isInstalled(dependencies)) return;
+  const lock = lockFileFor(dependencies, readJson(join(root, "package-lock.json")));
+  if (isInstalled(lock)) return;
   await withLock("packages", async () => {
-    if (isInstalled(dependencies)) return;
+    if (isInstalled(lock)) return;
     if (thisRuntime === "node" && findProgram("npm") === undefined)
       throw new Error("npm is needed to install the packages; it comes with Node.js");
     const staging = join(root, ".toolchain/install");
     rmSync(staging, { recursive: true, force: true });
     mkdirSync(staging);
-    const lock = lockFileFor(dependencies, readJson(join(root, "package-lock.json")));
     writeProject(staging, lock);
     // The cache is in the same folder, so that nothing is written outside of the clone.
     const cache = join(staging, "cache");
@@ -51,8 +61,7 @@ export async function installPackages({ dev = false, packaging = false }) {
     await withProgress(staging, requiredPaths(lock), () => runAsync(command, args, { cwd: staging, env }));
     moveMissing(join(staging, "node_modules"), dependencies);
     rmSync(staging, { recursive: true, force: true });
-    if (!isInstalled(dependencies))
-      throw new Error(`${thisRuntime} has not installed every package; try again with another runtime`);
+    if (!isInstalled(lock)) throw new Error(`${thisRuntime} has not installed every package; try again with another runtime`);
   });
   if (thisRuntime !== "node") await restartScript(thisRuntime);
 }
@@ -78,16 +87,20 @@ function requiredPaths(lock) {
 }
 
 /**
- * True if each direct dependency has its pinned version. The place of indirect ones depends on the
- * package manager: pnpm, and Bun's isolated linker, keep them out of the top of node_modules.
+ * True if no package is missing, and each direct dependency has its pinned version. pnpm, and Bun's
+ * isolated linker, put only links to the direct dependencies at the top of node_modules.
  */
-function isInstalled(dependencies) {
+function isInstalled(lock) {
+  const { dependencies } = lock.packages[""];
   const hasVersion = ([name, pinned]) => {
     const version = versionOf(join(modules, name));
     // `npm install NAME` writes a range, which only a package manager can judge.
     return version !== undefined && (version === pinned || !/^\d/.test(pinned));
   };
   if (!Object.entries(dependencies).every(hasVersion)) return false;
+
+  const isHoisted = !lstatSync(join(modules, "esbuild")).isSymbolicLink();
+  if (isHoisted) return requiredPaths(lock).every((path) => existsSync(join(root, path)));
 
   // This package is missing in a node_modules that was copied from another kind of machine.
   const besideEsbuild = dirname(realpathSync(join(modules, "esbuild")));

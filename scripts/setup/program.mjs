@@ -1,9 +1,10 @@
 // Builds dist/ if it is missing or older than its sources.
-import { isStale } from "./clone.cjs";
+
 import { withLock } from "./lock.mjs";
 import { installPackages } from "./packages.mjs";
 import { root, run } from "./process.mjs";
 import { runtimePath, scriptCommand } from "./runtimes.mjs";
+import { isStale } from "./stamp.cjs";
 
 /** Makes scripts/consul ready to run on a runtime. */
 export async function prepareProgram(runtime) {

@@ -6,7 +6,10 @@ import { root, temporaryFolder } from "./system.ts";
 
 /** Runs `npm pack` in the clone, and returns the path of the tarball. */
 export function packClone(folder = temporaryFolder()): string {
-  const name = execFileSync("npm", ["pack", "--silent", "--pack-destination", folder], { cwd: root, encoding: "utf8" });
+  const name = execFileSync("npm", ["pack", "--ignore-scripts=false", "--silent", "--pack-destination", folder], {
+    cwd: root,
+    encoding: "utf8",
+  });
   return join(folder, name.trim());
 }
 

@@ -1,5 +1,5 @@
 /** The README's commands in a fresh clone, on a machine that has one runtime and nothing else. */
-import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freshClone, shellWith } from "../support/fresh-clone.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -77,7 +77,7 @@ describe("a fresh clone", () => {
     assert.equal(await type(guide.take("provider=seeds")), "10.0.0.1\n");
   });
 
-  it("scripts/consul in a download without .git builds again only after a source file was edited or added", async () => {
+  it("scripts/consul in a download without .git builds again only after a file was edited, added or removed", async () => {
     const cwd = freshClone();
     symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"));
     const builds = async () =>
@@ -87,6 +87,22 @@ describe("a fresh clone", () => {
       writeFileSync(join(cwd, file), "\n", { flag: "a" });
       assert.deepEqual([await builds(), await builds()], [true, false], file);
     }
+
+    const longAgo = new Date("2020-01-01");
+    utimesSync(join(cwd, "core/version.ts"), longAgo, longAgo);
+    assert.deepEqual([await builds(), await builds()], [true, false], "a file that an archive has replaced by an older one");
+
+    rmSync(join(cwd, "dist/embed-node.mjs"));
+    assert.deepEqual([await builds(), await builds()], [true, false], "a file of the build");
+  });
+
+  it("scripts/consul installs an indirect dependency that an interrupted installation has left out", async () => {
+    const cwd = freshClone();
+    const missing = join(root, "node_modules/@leichtgewicht");
+    cpSync(join(root, "node_modules"), join(cwd, "node_modules"), { recursive: true, filter: (path) => path !== missing });
+
+    const { stdout, stderr } = await run("scripts/consul", ["version"], { cwd });
+    assert.match(stdout, /^Proconsul v/m, stderr);
   });
 
   it("scripts/consul reports what to install when no runtime is in PATH", async () => {

@@ -7,7 +7,7 @@ import { packClone } from "../../support/packed.ts";
 import { temporaryFolder } from "../../support/system.ts";
 import { assertReleasedContent, documented, filesOf, Machine, releasedPackage, unpack, usedClone } from "./machine.ts";
 
-const machine = new Machine("node", "npm");
+const machine = new Machine("node", "npm", "rm");
 
 it("`npm publish --dry-run` in a fresh clone builds the package, and corrects nothing in its manifest", async () => {
   const clone = usedClone();
@@ -39,6 +39,9 @@ it("npm builds a fresh clone that is installed by its path, and `npm pack` follo
   const before = buildTimes();
   await machine.type("npm run build", clone);
   assert.deepEqual(buildTimes(), before, "a current build stays in place");
+
+  await machine.type("rm -r dist/*.mjs types/adapters && npm run build", clone);
+  await machine.assertUsable(project);
 });
 
 it("`npm install --global` of a fresh clone installs the command `consul`", async () => {
