@@ -74,7 +74,7 @@ async function withProgress(staging, paths, install) {
     console.error(`consul: unpacked ${count} of ${paths.length} packages in ${Math.round((Date.now() - started) / 1000)} s`);
   };
 
-  console.error(`consul: installing ${paths.length} npm packages, which is needed only once...`);
+  console.error(`consul: installing ${paths.length} npm packages into node_modules...`);
   const timer = setInterval(report, progressMillis);
   await install().finally(() => clearInterval(timer));
   report();
