@@ -4,10 +4,15 @@ import type { AgentHandle } from "../../adapters/node/embed.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { parseCode } from "../../core/acl/join-code.ts";
 import { createKeyPair, openResponse, sealRequest } from "../../core/acl/join-code-exchange.ts";
-import { callOnce } from "../../core/rpc/client.ts";
-import { firstByte } from "../../core/rpc/first-byte.ts";
+import { type EnrollRuntime, redeem as redeemOverSockets } from "../../plugins/join-codes/redeem.ts";
 import { redeemCall } from "../../plugins/join-codes/wire.ts";
-import { assert, describe, it } from "../support/harness.ts";
+import { aclConfig, managementSecret } from "../support/acl.ts";
+import { createAgent } from "../support/embedded.ts";
+import { assert, type Cleanup, describe, it, itWithCleanup } from "../support/harness.ts";
+import { joinCodesAt } from "../support/join-codes.ts";
+import { temporaryFolder } from "../support/system.ts";
+import { tlsFiles, verifyAll } from "../support/tls-files.ts";
+import { ours, runtime } from "./loopback.ts";
 import { createPolicy, type Json, MemoryCluster, manage, saveAndRestore, statusOf } from "./memory-cluster.ts";
 
 const web = createCrypto().web();
@@ -31,9 +36,7 @@ describe("join codes that are created at a client agent", () => {
   async function redeem({ Code }: Json, agent?: Awaited<ReturnType<typeof newAgent>>): Promise<Json> {
     const parameters = { ...parseCode(Code), ...(agent ?? (await newAgent())) };
     const { method, args, result } = redeemCall(await sealRequest(web, parameters));
-    const stream = await cluster.connect(server);
-    stream.write(Uint8Array.of(firstByte.consul));
-    return openResponse(web, parameters, result(await callOnce(stream, { clock: cluster.clock, timeout: 1000 }, method, args)));
+    return openResponse(web, parameters, result(await cluster.call(server, method, args)));
   }
 
   async function outcomeOf(...request: Parameters<typeof redeem>): Promise<string> {
@@ -94,6 +97,17 @@ describe("join codes that are created at a client agent", () => {
     assert.equal(await register({ Node: "new", Service: { Service: "web" } }), 403);
   });
 
+  it("a join code grants no token for the name of an external node or an earlier agent, or for an invalid name", async () => {
+    const code = await create("uses=5");
+    await manage(client, "PUT catalog/register", { Node: "External", Address: "10.9.0.2" });
+    assert.equal(await outcomeOf(code, await newAgent("asleep")), "granted");
+
+    for (const node of ["external", "asleep", "Asleep"])
+      assert.equal(await outcomeOf(code, await newAgent(node)), "name-taken", node);
+    for (const node of ["", "a b", "a".repeat(65)])
+      assert.equal(await outcomeOf(code, await newAgent(node)), "name-invalid", node);
+  });
+
   it("a join code does not bring back an agent token that an operator has deleted", async () => {
     const code = await create();
     const agent = await newAgent();
@@ -113,5 +127,50 @@ describe("join codes that are created at a client agent", () => {
     };
     for (const rule of rules) assert.equal(await statusWithout(rule), 403, rule);
     assert.equal(await statusWithout(""), 200);
+  });
+});
+
+describe("join codes of servers on real sockets", () => {
+  const encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
+  const issuingAcl = { ...aclConfig.acl, issue_agent_tokens: true };
+
+  async function start(test: Cleanup, options: Parameters<typeof createAgent>[0]): Promise<AgentHandle> {
+    const agent = await createAgent(options);
+    test.after(() => agent.stop());
+    return agent;
+  }
+
+  const createCode = async (server: AgentHandle) => (await joinCodesAt(server, managementSecret).create({ usesMax: 5 })).code;
+
+  itWithCleanup("an agent with a join code adopts the cluster's gossip key, ACLs and TLS verification", async (test) => {
+    const folder = temporaryFolder();
+    const files = await tlsFiles(folder, ours, { role: "server" });
+    const config = { ...files, ...verifyAll, encrypt, acl: issuingAcl, auto_encrypt: { allow_tls: true } };
+    const joinCode = await createCode(await start(test, { config: { ...config, node_name: "first" } }));
+    const securityOf = ({ config: { acl, tls, encrypt: encryptKey } }: AgentHandle) => ({
+      encryptKey,
+      acl: acl.isEnabled && acl.defaultPolicy,
+      verifiesServers: tls.verifyOutgoing && tls.verifyServerHostname,
+      verifiesCallers: tls.rpc.verifyIncoming,
+    });
+    const expected = { encryptKey: encrypt, acl: "deny", verifiesServers: true };
+
+    const client = await start(test, { joinCode, config: { ...files, node_name: "client", server: false } });
+    assert.deepEqual(securityOf(client), { ...expected, verifiesCallers: false });
+    const server = await start(test, { joinCode, config: { ...files, node_name: "second", server: true } });
+    assert.deepEqual(securityOf(server), { ...expected, verifiesCallers: true });
+  });
+
+  itWithCleanup("a join code from before acl.issue_agent_tokens, which needed no acl:write, grants no token", async (test) => {
+    const dataDir = temporaryFolder();
+    const before = await start(test, { dataDir, config: { ...aclConfig, node_name: "first" } });
+    const code = parseCode(await createCode(before));
+    await before.stop();
+
+    const server = await start(test, { dataDir, config: { acl: issuingAcl, node_name: "first" } });
+    const { issuer } = parseCode(await createCode(server));
+    const enrollment = { ...code, issuer, node: "new", pair: await createKeyPair(web), wantsToken: true };
+    const { acl } = await redeemOverSockets(enrollment, runtime as EnrollRuntime, () => {});
+    assert.equal(acl?.agentToken, "");
   });
 });

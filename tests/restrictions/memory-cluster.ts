@@ -9,8 +9,12 @@ import type { Machine } from "../../adapters/memory-network/machine.ts";
 import { Network } from "../../adapters/memory-network/network.ts";
 import type { AgentHandle, CreateAgentOptions } from "../../adapters/node/embed.ts";
 import { createRandom, seedOf } from "../../adapters/shared/crypto/random.ts";
+import type { Value } from "../../core/codec/msgpack.ts";
+import type { Struct } from "../../core/endpoints/wire/values.ts";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { Streams } from "../../core/ports/streams.ts";
+import { callOnce } from "../../core/rpc/client.ts";
+import { firstByte } from "../../core/rpc/first-byte.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { EventQueue } from "../simulator/event-queue.ts";
 import { aclConfig, hcl, managementSecret } from "../support/acl.ts";
@@ -36,6 +40,7 @@ export class MemoryCluster {
     hosts: this.#machines,
     at: (delay, act) => this.clock.after(delay, act),
   });
+  #outsider: Streams | undefined;
   #now: Millis = 0;
   #wallOffset: Millis = 0;
   /** The number of callbacks that are due, and wait for the next turn of the event loop. */
@@ -83,8 +88,15 @@ export class MemoryCluster {
 
   /** Connects to the server port of `server` from a machine that is no member. */
   connect(server: AgentHandle): ReturnType<Streams["connect"]> {
-    const streams = this.#network.streams(this.#addMachine("outsider"));
-    return streams.connect({ host: server.config.advertiseAddr, port: 8300 }, { timeout: 1000 });
+    this.#outsider ??= this.#network.streams(this.#addMachine("outsider"));
+    return this.#outsider.connect({ host: server.config.advertiseAddr, port: 8300 }, { timeout: 1000 });
+  }
+
+  /** Calls an RPC method of `server` from a machine that is no member. */
+  async call(server: AgentHandle, method: string, args: Struct): Promise<Value> {
+    const stream = await this.connect(server);
+    stream.write(Uint8Array.of(firstByte.consul));
+    return callOnce(stream, { clock: this.clock, timeout: 1000 }, method, args);
   }
 
   /** Lets `duration` pass. All messages that a timer causes arrive before the next timer fires. */

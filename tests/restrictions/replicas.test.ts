@@ -59,6 +59,19 @@ describe("a `follow` replica", () => {
     assert.equal(await replica.status("/v1/kv/a"), 503);
   });
 
+  itInSimulation("a `follow` replica that has lost its origin reports its age, and enforces max_stale", async (simulation) => {
+    const origin = await simulation.startServer();
+    await origin.call("/v1/kv/a", { body: "1" });
+    const replica = await simulation.startServer(`follow { address = "https://${origin.host.address}" kv_prefixes = [""] }`);
+    assert.equal(await replica.status("/v1/kv/a?max_stale=20s"), 200);
+
+    await origin.stop();
+    await simulation.pass(30_000);
+    const { status, headers } = await replica.request("/v1/kv/a");
+    assert.deepEqual([status, Number(headers["x-consul-lastcontact"]) > 20_000], [200, true]);
+    assert.equal(await replica.status("/v1/kv/a?max_stale=20s"), 503);
+  });
+
   const follow = 'follow { address = "https://192.0.2.1" kv_prefixes = [""] }';
   for (const [settings, reason] of [
     ['follow { address = "http://192.0.2.1" kv_prefixes = [""] }', /must begin with https/],

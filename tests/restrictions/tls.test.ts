@@ -7,6 +7,9 @@ import { Duplex } from "node:stream";
 import { connect as connectTls } from "node:tls";
 import { SocketStream } from "../../adapters/node-api/net/socket-stream.ts";
 import { encodeDnsQuery } from "../../core/dns/packets.ts";
+import { encodeFrame, frameType } from "../../core/peers/frames.ts";
+import { encodeHello } from "../../core/peers/handshake.ts";
+import { rpcMethods } from "../../core/plugin/server.ts";
 import type { CertificateWithKey } from "../../core/ports/certificates.ts";
 import { type ByteStream, formatAddress } from "../../core/ports/mod.ts";
 import { callOnce } from "../../core/rpc/client.ts";
@@ -15,10 +18,11 @@ import { type Bytes, utf8 } from "../../core/values/bytes.ts";
 import { leafSubjectNames } from "../../plugins/connect/ca/names.ts";
 import { autoEncryptSignCall } from "../../plugins/connect/ca/rpc.ts";
 import { assert, describe, itWithCleanup } from "../support/harness.ts";
+import { helloOf } from "../support/hello.ts";
 import { streamPair } from "../support/virtual.ts";
 import { waitFor, waitLimit } from "../support/wait-limit.ts";
 import { assertCases, type ConfiguredAgent, type Settings } from "./configured-agent.ts";
-import { addressOf, identities, presenting, runtime, startAgent, succeeds } from "./loopback.ts";
+import { addressOf, foreign, identities, ours, presenting, runtime, startAgent, succeeds } from "./loopback.ts";
 
 const withCertificates = 'ca_file = "ours.pem" cert_file = "server.pem" key_file = "server.key" ports { https = 0 }';
 const limits = { clock: runtime.clock, timeout: waitLimit };
@@ -146,6 +150,55 @@ describe("incoming TLS", () => {
       ],
       listenersThatAccept,
     );
+  });
+});
+
+describe("the server port", () => {
+  itWithCleanup("a caller without a certificate can call only AutoEncrypt.Sign and Invite.Redeem", async (test) => {
+    const server = await startAgent(test, withCertificates, "verify_incoming = true");
+    const open = server.agent.extensions(rpcMethods).filter(({ allowsUnverifiedCallers }) => allowsUnverifiedCallers);
+    assert.deepEqual(open.map(({ name }) => name).sort(), ["AutoEncrypt.Sign", "Invite.Redeem"]);
+
+    for (const method of ["Status.Ping", "ConnectCA.Sign", "Invite.Create"]) {
+      const stream = await runtime.streams.connect(addressOf(server, "server"), limits);
+      stream.write(Uint8Array.of(firstByte.tlsInsecure));
+      const unverified = await runtime.tls.wrap(stream, "client", presenting());
+      await assert.rejects(callOnce(unverified, limits, method, {}), /can't find (?:service|method)/, method);
+    }
+  });
+
+  itWithCleanup(
+    "without verify_server_hostname, Raft still refuses certificates of services and of auto_encrypt",
+    async (test) => {
+      const server = await startAgent(test, withCertificates, "verify_incoming = true");
+      server.agent.tls.trustAlso([foreign.ca]);
+      const callers = {
+        "a client": identities.client,
+        "a service": await ours.identify("spiffe://a.consul/ns/default/dc/dc1/svc/web"),
+        "an agent of auto_encrypt": await foreign.identify("spiffe://a.consul/agent/client/dc/dc1/id/c1"),
+      };
+      const accepted: string[] = [];
+      for (const [caller, identity] of Object.entries(callers)) {
+        const stream = await runtime.tls.wrap(await openForTls(server, "server"), "client", presenting(identity));
+        const hello = encodeHello(helloOf({ from: "intruder", to: server.agent.nodeId }));
+        stream.write(Uint8Array.of(firstByte.ownRaft));
+        if (await succeeds(exchange(stream, encodeFrame(frameType.hello, hello)))) accepted.push(caller);
+        stream.abort(done);
+      }
+      assert.deepEqual(accepted, ["a client"]);
+    },
+  );
+
+  itWithCleanup("servers with verify_outgoing use TLS for Raft and for their calls to each other", async (test) => {
+    const verifying = [withCertificates, "verify_incoming = true verify_outgoing = true"];
+    const first = await startAgent(test, verifying, 'autopilot { server_stabilization_time = "0s" }');
+    await first.agent.ready();
+    const role = `node_name = "server-2" bootstrap = false retry_join = ["${formatAddress(addressOf(first, "serf_lan"))}"]`;
+    const second = await startAgent(test, verifying, role);
+
+    // The first server refuses plain text. A follower knows it by Raft, and asks it by RPC.
+    await waitFor(async () => second.agent.cluster.leader(), Boolean);
+    await waitFor(() => succeeds(second.agent.autopilot.health({})), Boolean);
   });
 });
 

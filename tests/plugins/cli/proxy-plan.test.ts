@@ -23,6 +23,16 @@ describe("the listeners of consul connect proxy", () => {
       assert.throws(() => planOfFlags({ ...flags, ...changes }), error);
   });
 
+  it("`consul connect proxy` binds a registered upstream to loopback, and refuses one that it cannot restrict", () => {
+    const planWith = (fields: object) => {
+      const proxy = { DestinationServiceName: "web", Upstreams: [{ DestinationName: "db", LocalBindPort: 2, ...fields }] };
+      return planOfRegistration({ ID: "p", Kind: "connect-proxy", Address: "10.0.0.1", Port: 1, Proxy: proxy });
+    };
+    assert.deepEqual(planWith({}).listeners[1]?.at, { host: "127.0.0.1", port: 2 });
+    assert.throws(() => planWith({ LocalBindSocketPath: "/run/db" }), /a Unix socket, which this proxy lacks/);
+    assert.throws(() => planWith({ DestinationPeer: "other" }), /an upstream at a peer, which this proxy lacks/);
+  });
+
   it("`consul connect proxy` prefers the addresses in Proxy.Config to the registered ones", () => {
     const Config = { bind_address: "::", bind_port: "3", local_service_address: "app:4", handshake_timeout_ms: 5 };
     const proxy = { DestinationServiceName: "web", LocalServicePort: 2, Config };
