@@ -133,7 +133,7 @@ describe("the permissions of RPC methods and routes", () => {
     await assert.rejects(call(own.SecretID, "ACL.RoleResolve", { RoleIDs: [role.ID] }), denial);
   });
 
-  const routes: readonly (readonly [line: string, permission: string])[] = [
+  const routes: readonly (readonly [line: string, permission: string, body?: Json])[] = [
     ["GET acl/templated-policies", "acl:read"],
     ["POST acl/rules/translate", "acl:read"],
     [`GET acl/explain?accessor=${anonymousId}&resource=acl&access=read`, "acl:read"],
@@ -141,11 +141,23 @@ describe("the permissions of RPC methods and routes", () => {
     ["GET internal/ui/service-topology/web?kind=", "service:read"],
     ["DELETE operator/raft/peer?address=10.9.9.9:8300", "operator:write"],
     ["GET peerings", "peering:read"],
+    // The client agent has a management token of its own, and must not send that one.
+    ["GET connect/ca/configuration", "operator:write"],
+    ["GET operator/autopilot/configuration", "operator:read"],
+    ["PUT operator/autopilot/configuration?cas=1", "operator:write", {}],
+    ["GET operator/autopilot/health", "operator:read"],
+    ["GET operator/invites", "operator:read"],
+    ["DELETE operator/invites/none", "operator:write"],
+    ["GET operator/raft/configuration", "operator:read"],
+    ["POST operator/raft/transfer-leader?id=none", "operator:write"],
+    ["GET operator/snapshot-schedule", "operator:read"],
+    ["GET snapshot", "acl:write"],
+    ["PUT snapshot", "acl:write", "damaged"],
   ];
-  for (const [line, permission] of routes)
+  for (const [line, permission, body] of routes)
     it(`${line} needs exactly ${permission}, at a server and at a client agent`, async () => {
       for (const agent of [server, client])
-        await assertNeeds([permission], async (secret) => JSON.stringify((await send(agent, secret, line)).body));
+        await assertNeeds([permission], async (secret) => JSON.stringify((await send(agent, secret, line, body)).body));
     });
 
   it("PUT agent/leave needs agent:write, and GET agent/metrics/stream needs agent:read", async () => {
