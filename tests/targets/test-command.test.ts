@@ -177,7 +177,7 @@ describe("scripts/test", () => {
     writeFileSync(join(cwd, "tests/core/covering.test.ts"), imports + test);
 
     const { stdout, stderr } = await run("scripts/test", ["core/covering", "--coverage"], { cwd });
-    assert.match(stdout, /\ntotal +25\.0 % of +4 lines .*\n1 passed, 0 failed\n$/s, stderr);
+    assert.match(stdout, /\ntotal +25\.0 % of +8 lines .*\n1 passed, 0 failed\n$/s, stderr);
     const records = readFileSync(join(cwd, ".build/coverage/lcov.info"), "utf8").split("end_of_record");
     const countsOfReturns = (file: string) => records.find((record) => record.includes(`SF:${file}\n`))?.match(/^DA:[25],\d+$/gm);
     assert.deepEqual(countsOfReturns("core/loaded.ts"), ["DA:2,1", "DA:5,0"]);
