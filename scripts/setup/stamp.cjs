@@ -10,7 +10,7 @@ const toleranceMillis = 1;
 // Deno's imitation of node:fs takes three times as long.
 const modifiedAt = (path) => (globalThis.Deno ?? fs).statSync(`${root}/${path}`).mtime.getTime();
 
-/** Returns the lines of a stamp for these paths as they are now. Paths are relative to the clone. */
+/** Returns the lines of a stamp for these paths, which are relative to the clone. */
 function stampLines(paths) {
   return paths.map((path) => `${modifiedAt(path)} ${path}`);
 }
