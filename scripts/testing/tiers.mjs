@@ -164,15 +164,15 @@ const defaultGates = ["types", "lint", "style"];
 
 /**
  * The jobs of --all that CI runs for every commit. They are chosen by how many fixes of the product
- * came with a change to their file. docs/internals/testing.md has the time limit.
+ * came with a change to their file, and by their time. docs/internals/testing.md has the limit.
  */
 const ciTests = [
   // Servers on Node, Bun and Deno in one cluster, and the package as a user installs it.
-  { names: ["clusters/runtimes", "program/package", "targets/launcher", "docs/readme"] },
+  { names: ["clusters/runtimes", "program/package", "targets/launcher"] },
   // No acknowledged write is lost.
-  { names: ["clusters/crashes", "clusters/disks", "clusters/cluster", "clusters/upgrade", "program/data-format"] },
+  { names: ["clusters/crashes", "clusters/cluster", "clusters/upgrade", "program/data-format"] },
   // The wire protocols work with real Consul.
-  { names: ["interop/serf", "interop/rpc-server", "interop/client-agent", "interop/move-servers"] },
+  { names: ["interop/serf", "interop/rpc-server", "interop/client-agent"] },
   // Security.
   { names: ["threats/callers", "program/tls-init", "embedded/audit", "embedded/agent-tokens"] },
   // What operators and applications use most.
