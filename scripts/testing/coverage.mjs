@@ -2,7 +2,7 @@
 // monocart-coverage-reports.
 import { readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
-import { join, relative } from "node:path";
+import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { portablePath } from "../setup/process.mjs";
 import { installTool } from "../setup/tools.mjs";
@@ -60,13 +60,14 @@ export class Coverage {
     const results = await this.#report.generate();
     if (results === undefined) return "No coverage was measured, because no test ran on Node.";
 
-    const { total, ...byFile } = JSON.parse(readFileSync(join(reportFolder, "coverage-summary.json"), "utf8"));
-    const rows = folders.map((folder) => {
-      const files = Object.keys(byFile).filter((file) => portablePath(relative(".", file)).startsWith(`${folder}/`));
-      const summaries = files.map((file) => byFile[file]);
-      return formatRow(folder, summaries);
-    });
-    return [...rows, formatRow("total", [total]), `The report is ${reportFolder}/index.html.`].join("\n");
+    // The library's own total includes the bundler's chunks that only import other chunks.
+    const byFile = Object.entries(JSON.parse(readFileSync(join(reportFolder, "coverage-summary.json"), "utf8")));
+    const summariesIn = (folder) =>
+      byFile.filter(([file]) => portablePath(file).startsWith(`${folder}/`)).map(([, summary]) => summary);
+
+    const rows = folders.map((folder) => formatRow(folder, summariesIn(folder)));
+    const total = formatRow("total", folders.flatMap(summariesIn));
+    return [...rows, total, `The report is ${reportFolder}/index.html.`].join("\n");
   }
 }
 

@@ -133,9 +133,9 @@ const groupOrder = [
   "adapters",
   "plugins",
   "core",
+  "restrictions",
   "core/agent",
   "simulations",
-  "restrictions",
   "adapters/client",
   "library",
 ];
