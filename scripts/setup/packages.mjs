@@ -25,7 +25,15 @@ const progressMillis = 3000;
 const readJson = (file) => JSON.parse(readFileSync(file, "utf8"));
 
 /** npm passes its own flags on to scripts, as in `npm publish --dry-run` and `npm install -g`. */
-const npmDefaults = ["--dry-run=false", "--global=false", "--location=project", "--package-lock=true", "--include=optional"];
+const npmDefaults = [
+  "--dry-run=false",
+  "--global=false",
+  "--location=project",
+  "--package-lock=true",
+  "--include=optional",
+  "--include=peer",
+  "--legacy-peer-deps=false",
+];
 
 /** None runs install scripts: every native program that we use comes as a package of its own. */
 const installers = {

@@ -28,7 +28,10 @@ function isStale(stamp) {
 function isCurrent(line) {
   const space = line.indexOf(" ");
   const recorded = Number(line.slice(0, space));
-  return Math.abs(modifiedAt(line.slice(space + 1)) - recorded) <= toleranceMillis;
+  const actual = modifiedAt(line.slice(space + 1));
+  // A tar archive or a container image of a built clone keeps only whole seconds.
+  const isTruncated = actual === recorded - (recorded % 1000);
+  return isTruncated || Math.abs(actual - recorded) <= toleranceMillis;
 }
 
 module.exports = { isStale, stampLines };

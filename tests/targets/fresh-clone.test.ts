@@ -1,5 +1,5 @@
 /** The README's commands in a fresh clone, on a machine that has one runtime and nothing else. */
-import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freshClone, shellWith } from "../support/fresh-clone.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -88,8 +88,13 @@ describe("a fresh clone", () => {
       assert.deepEqual([await builds(), await builds()], [true, false], file);
     }
 
+    const version = join(cwd, "core/version.ts");
+    const wholeSeconds = Math.floor(statSync(version).mtime.getTime() / 1000);
+    utimesSync(version, wholeSeconds, wholeSeconds);
+    assert.equal(await builds(), false, "a built clone that was unpacked from a tar archive");
+
     const longAgo = new Date("2020-01-01");
-    utimesSync(join(cwd, "core/version.ts"), longAgo, longAgo);
+    utimesSync(version, longAgo, longAgo);
     assert.deepEqual([await builds(), await builds()], [true, false], "a file that an archive has replaced by an older one");
 
     rmSync(join(cwd, "dist/embed-node.mjs"));
@@ -98,10 +103,12 @@ describe("a fresh clone", () => {
 
   it("scripts/consul installs an indirect dependency that an interrupted installation has left out", async () => {
     const cwd = freshClone();
-    const missing = join(root, "node_modules/@leichtgewicht");
+    const missing = join(root, "node_modules/asn1js");
     cpSync(join(root, "node_modules"), join(cwd, "node_modules"), { recursive: true, filter: (path) => path !== missing });
+    // Many users have these settings, with which npm would leave out a bundled library.
+    const env = { npm_config_legacy_peer_deps: "true", npm_config_omit: "peer" };
 
-    const { stdout, stderr } = await run("scripts/consul", ["version"], { cwd });
+    const { stdout, stderr } = await run("scripts/consul", ["version"], { cwd, env });
     assert.match(stdout, /^Proconsul v/m, stderr);
   });
 
