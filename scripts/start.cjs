@@ -1,9 +1,9 @@
 // The program behind `npm start`: `consul agent -dev`, with settings for a person who tries it for
 // the first time. Further arguments are flags of the agent, and override these settings.
 const flags = [
-  // With the log of the start-up, the suggested command would not be the last line.
+  // At the level info, log lines would follow the suggested command.
   "-log-level=warn",
-  // As in Consul, a server exits with 1 at Ctrl-C, and does not leave.
+  // Leave at once at Ctrl-C. By default, a server exits with 1 and does not leave, as in Consul.
   "-hcl=skip_leave_on_interrupt = false",
   '-hcl=performance { leave_drain_time = "0s" }',
 ];

@@ -140,7 +140,7 @@ writeFileSync(join(outdir, ".empty.toml"), "");
 writeFileSync(join(outdir, ".empty.json"), "{}");
 // The licence notices and the SBOM are made from this list.
 writeFileSync(join(outdir, ".bundled"), [...bundledFiles].filter(existsSync).join("\n"));
-// The stamp is created before the time of its folder is read, and filled in afterwards.
+// Creating a file changes its folder's time, which the stamp records. So the stamp starts empty.
 writeFileSync(join(outdir, ".built"), "");
 rmSync(resolve("dist"), { recursive: true, force: true });
 renameSync(outdir, resolve("dist"));

@@ -118,15 +118,19 @@ async function lintPackage() {
   }
 }
 
-/** A clone with all development packages builds even if the list of `npm start` lacks one. */
+/**
+ * Finds bundled libraries that `npm start` would not install. The build cannot report them here,
+ * because this clone has all development packages.
+ */
 async function unlistedLibraries() {
   await prepareProgram(thisRuntime);
   const [manifest, lock] = ["package.json", "package-lock.json"].map((file) => JSON.parse(read(file).text));
   const { packages } = lockFileFor(directDependencies(manifest, {}), lock);
   const installed = new Set(Object.keys(packages).map((path) => path.split("node_modules/").at(-1)));
 
-  const bundled = read("dist/.bundled").text.match(/(?<=node_modules\/)(?:@[^/]+\/)?[^/]+(?!.*node_modules)(?=\/)/g);
-  const unlisted = [...new Set(bundled)].filter((name) => !installed.has(name));
+  const { librariesInDist } = await import("../packaging/inventory.mjs");
+  const bundled = librariesInDist().map(({ name }) => name);
+  const unlisted = bundled.filter((name) => !installed.has(name));
   return unlisted.map((name) => `${name} is bundled; add it to ofProgram in scripts/setup/dependencies.mjs`);
 }
 

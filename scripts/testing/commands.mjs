@@ -17,7 +17,7 @@ const heapFlag = "--initial-old-space-size=512";
 
 /**
  * Each runtime's own test runner runs one bundle. `counts` finds the numbers of tests in its
- * summary, and `select` gives the flags that choose tests by name. The timeout is our own.
+ * summary, and `select` gives the flags that choose tests by name.
  */
 const runners = {
   node: {

@@ -29,7 +29,7 @@ export function runJob({ command: [program, ...args], env, timeoutSeconds }, onO
   const folder = mkdtempSync(join(tmpdir(), "pc-"));
   // Some tests act as other users.
   chmodSync(folder, 0o755);
-  // It is outside the folder, which a test may empty.
+  // The log is outside the job's temporary folder, because a test may empty that folder.
   const progressLog = `${folder}.log`;
   const started = performance.now();
   const child = spawn(program, args, {
