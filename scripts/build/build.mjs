@@ -3,8 +3,8 @@ import { isAscii } from "node:buffer";
 import { chmodSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { libraryEntries } from "../packaging/manifest.mjs";
-import { filesBelow, root } from "../setup/process.mjs";
-import { stampLines } from "../setup/stamp.cjs";
+import { root, treeOf } from "../setup/process.mjs";
+import { stampLines, writeStamp } from "../setup/stamp.cjs";
 import { build, bundledFiles } from "./bundle.mjs";
 import { common, trimBarrels } from "./options.mjs";
 import { builtinsWithoutRequire, markComputedImports } from "./rebundling.mjs";
@@ -41,9 +41,8 @@ for (const runtime of ["node", "bun", "deno"]) {
 // there is one class AgentError and one `httpRoutes`, whichever entry they are imported from.
 for (const { source, imported } of libraryEntries()) entryPoints[basename(imported.default, ".mjs")] ??= source;
 
-const below = (folder) => [folder, ...filesBelow(folder).map((name) => `${folder}/${name}`)];
 const settings = ["package.json", "package-lock.json", "tsconfig.json"];
-const sources = [...["core", "adapters", "plugins", "scripts/build"].flatMap(below), ...settings];
+const sources = [...["core", "adapters", "plugins", "scripts/build"].flatMap(treeOf), ...settings];
 // The times are read first, so that an edit during the build causes another build. Some editors
 // lock a file with a symbolic link that leads nowhere.
 const sourceStamps = stampLines(sources.filter(existsSync));
@@ -140,8 +139,6 @@ writeFileSync(join(outdir, ".empty.toml"), "");
 writeFileSync(join(outdir, ".empty.json"), "{}");
 // The licence notices and the SBOM are made from this list.
 writeFileSync(join(outdir, ".bundled"), [...bundledFiles].filter(existsSync).join("\n"));
-// Creating a file changes its folder's time, which the stamp records. So the stamp starts empty.
-writeFileSync(join(outdir, ".built"), "");
 rmSync(resolve("dist"), { recursive: true, force: true });
 renameSync(outdir, resolve("dist"));
-writeFileSync("dist/.built", [...sourceStamps, ...stampLines(["dist", "dist/chunks"])].join("\n"));
+writeStamp("dist/.built", () => [...sourceStamps, ...stampLines(["dist", "dist/chunks"])]);

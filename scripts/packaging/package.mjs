@@ -3,9 +3,9 @@
 import { writeFileSync } from "node:fs";
 import { withLock } from "../setup/lock.mjs";
 import { installPackages } from "../setup/packages.mjs";
-import { filesBelow, root, thisRuntime } from "../setup/process.mjs";
+import { root, thisRuntime, treeOf } from "../setup/process.mjs";
 import { prepareProgram } from "../setup/program.mjs";
-import { isStale, stampLines } from "../setup/stamp.cjs";
+import { isStale, stampLines, writeStamp } from "../setup/stamp.cjs";
 import { writeDeclarations } from "./declarations.mjs";
 import { noticesFile, readManifest, sbomFile } from "./manifest.mjs";
 
@@ -22,7 +22,7 @@ export async function preparePackage() {
     console.error("consul: building the declarations and the licence notices...");
     writeDeclarations();
     await writeInventory();
-    writeStamp();
+    writeStamp(stampFile, () => stampLines(stampedPaths()));
   });
 }
 
@@ -39,10 +39,7 @@ async function writeInventory() {
 }
 
 /** dist/.built stands for the sources. The outputs are listed in case one is edited or deleted. */
-function writeStamp() {
-  // This changes the time of the stamp's folder, so it comes first.
-  writeFileSync(stampFile, "");
-  const below = (folder) => [folder, ...filesBelow(folder).map((file) => `${folder}/${file}`)];
-  const paths = ["dist/.built", ...below("scripts/packaging"), ...below("types"), noticesFile, sbomFile];
-  writeFileSync(stampFile, stampLines(paths.filter((path) => path !== stampFile)).join("\n"));
+function stampedPaths() {
+  const paths = ["dist/.built", ...treeOf("scripts/packaging"), ...treeOf("types"), noticesFile, sbomFile];
+  return paths.filter((path) => path !== stampFile);
 }

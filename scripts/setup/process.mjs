@@ -13,6 +13,9 @@ export const portablePath = (path) => path.replaceAll(sep, "/");
 /** The portable paths of all files and folders below a folder, relative to it. */
 export const filesBelow = (folder) => readdirSync(resolve(folder), { recursive: true }).map(portablePath);
 
+/** The path of a folder, and those of all files and folders below it. */
+export const treeOf = (folder) => [folder, ...filesBelow(folder).map((name) => `${folder}/${name}`)];
+
 /** Runs a program and returns its standard output. Throws with all its output if it fails. */
 export function run(command, args, options = {}) {
   const settings = { encoding: "utf8", maxBuffer: 1 << 26, ...options };

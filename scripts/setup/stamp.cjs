@@ -15,6 +15,13 @@ function stampLines(paths) {
   return paths.map((path) => `${modifiedAt(path)} ${path}`);
 }
 
+/** Writes a stamp with the lines that `createLines` returns once the stamp's file exists. */
+function writeStamp(stamp, createLines) {
+  // Creating the file changes the time of its folder, which the stamp may record.
+  fs.writeFileSync(`${root}/${stamp}`, "");
+  fs.writeFileSync(`${root}/${stamp}`, createLines().join("\n"));
+}
+
 /** True if a stamp file is missing, or if one of its paths is missing or has changed. */
 function isStale(stamp) {
   try {
@@ -34,4 +41,4 @@ function isCurrent(line) {
   return isTruncated || Math.abs(actual - recorded) <= toleranceMillis;
 }
 
-module.exports = { isStale, stampLines };
+module.exports = { isStale, stampLines, writeStamp };

@@ -65,6 +65,7 @@ function parseOptions() {
     const filters = positionals.map((filter) => portablePath(filter).replace(/^(?:.*\/)?tests\//, "tests/"));
     const tier = ["ci", "all", "long"].find((name) => values[name]) ?? "default";
     refuseConflicts(values, filters);
+    validateTimeout();
     if (values.name !== undefined && filters.length === 0) filters.push(...filesContaining(values.name));
     return { ...values, filters, tier, shard: parseShard(values.shard ?? "1/1"), repeat: parseRepeat(values.repeat ?? "1") };
   } catch (error) {
@@ -90,6 +91,9 @@ function refuseConflicts(values, filters) {
   if (values.resume && !values.all && !values.long) throw new Error("--resume needs --all or --long");
   if (values.coverage && thisRuntime !== "node") throw new Error("--coverage needs Node; run npm test -- --coverage");
   if (values.failed && filters.length > 0) throw new Error("--failed takes no FILTER");
+}
+
+function validateTimeout() {
   if (!(Number(process.env.TEST_TIMEOUT || 1) > 0))
     throw new Error(`TEST_TIMEOUT takes a number of seconds, such as 60, not "${process.env.TEST_TIMEOUT}"`);
 }

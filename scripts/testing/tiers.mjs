@@ -235,16 +235,16 @@ function tierTestJobs(tests, { tier, filters, runtime, watch }) {
   const chosen = tests.filter((test) => isChosen(test, filters));
   const jobs = rows.flatMap(({ once, everywhere, only = runtime, group, runsAlone }, at) => {
     const files = chosen.filter((test) => rowByTest.get(test) === at);
-    const isGrouped = group !== undefined && files.length > 1 && !takesAnyTier && !watch;
-    const suites = isGrouped ? [{ name: group, tests: files }] : files.map((name) => ({ name, tests: [name], runsAlone }));
-    for (const suite of suites) suite.isUnit = group !== undefined;
+    const isUnit = group !== undefined;
+    const isGrouped = isUnit && files.length > 1 && !takesAnyTier && !watch;
+    const suites = isGrouped
+      ? [{ name: group, tests: files, isUnit }]
+      : files.map((name) => ({ name, tests: [name], isUnit, runsAlone }));
     if (takesAnyTier) return suites.map((suite) => testJob(suite, only, once));
     if (!reaches(once)) return [];
     const runtimes = reaches(everywhere) ? runtimeNames : [only];
     return suites.flatMap((suite) => [...runtimes.map((name) => testJob(suite, name, tier)), ...executableJobs(suite, tier)]);
   });
-  // The search for the rarest planted errors needs this many seeds.
-  if (tier === "long") for (const { env } of jobs) env.MUTATION_SEEDS = process.env.MUTATION_SEEDS ?? "4000";
   // Single files have the index -1, and so come first.
   return jobs.sort((left, right) => groupOrder.indexOf(left.name) - groupOrder.indexOf(right.name));
 }
@@ -270,8 +270,14 @@ function testJob(suite, runtime, tier) {
     needsConsul121: ofConsul121.test(suite.name),
     downloads: downloads.test(suite.name),
     timeoutSeconds: timeoutOf(suite, tier),
-    env: { TEST_TIER: tier },
+    env: environmentOf(tier),
   };
+}
+
+function environmentOf(tier) {
+  if (tier !== "long") return { TEST_TIER: tier };
+  // The search for the rarest planted errors needs this many seeds.
+  return { TEST_TIER: tier, MUTATION_SEEDS: process.env.MUTATION_SEEDS ?? "4000" };
 }
 
 function executableJobs(suite, tier) {
