@@ -1,17 +1,18 @@
 /** The built playground, opened from a file in Chromium. */
 import { execFileSync } from "node:child_process";
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { pathToFileURL } from "node:url";
 import type { Page } from "playwright-core";
+import { freshClone } from "../support/fresh-clone.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { root, run } from "../support/program.ts";
+import { root, run, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { accessible, closeBrowser, needsChromium, sees, tabTo, visit } from "../ui/support/browser.ts";
 import { printFigures } from "./browser/figures.ts";
 
-const file = join(root, ".build/playground.html");
+const file = join(temporaryFolder(), "playground.html");
 const url = pathToFileURL(file).href;
 
 const prompt = (page: Page) => page.getByRole("textbox", { name: "Command" });
@@ -269,14 +270,16 @@ describe("the playground", () => {
   );
 
   it("`npm run playground` builds the page and opens a browser or prints the URL", async () => {
-    const built = join(root, "docs/playground.html");
+    const cwd = freshClone();
+    symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"));
+    const built = join(cwd, "docs/playground.html");
     const address = pathToFileURL(built).href;
     for (const [browser, said] of [
       ["true", "Opening"],
       ["no-such-browser", "Open this address in one:"],
     ] as const) {
       rmSync(built, { force: true });
-      const { stdout, stderr } = await run("npm", ["run", "playground"], { cwd: root, env: { BROWSER: browser } });
+      const { stdout, stderr } = await run("npm", ["run", "playground"], { cwd, env: { BROWSER: browser } });
       assert.ok(stdout.includes(`${said} ${address}`), stdout + stderr);
       assert.ok(readFileSync(built).equals(readFileSync(file)));
     }
