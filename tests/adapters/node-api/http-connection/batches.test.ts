@@ -15,8 +15,11 @@ const client = { address: { host: "", port: 0 }, account: unlimitedAccount };
 const get = (target: string, more = ""): string => `GET ${target} HTTP/1.1\r\nHost: x\r\n${more}\r\n`;
 const last = "Connection: close\r\n";
 
-/** A server that has answered one request in this turn, so that further ones form a batch. */
-function busyServer(clock = createClock()) {
+/**
+ * A server that has answered one request in this turn, so that further ones form a batch. By
+ * default its clock stands still, because requests wait for a later turn if this one takes long.
+ */
+function busyServer(clock = { ...createClock(), monotonic: () => 0 }) {
   const events: string[] = [];
   const owner: SharedServerContext = {
     direct({ target, cancel }) {
