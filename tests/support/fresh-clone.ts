@@ -15,6 +15,13 @@ export function freshClone(): string {
   return clone;
 }
 
+/** A fresh clone that links to this clone's node_modules, and so need not install anything. */
+export function freshCloneWithPackages(): string {
+  const clone = freshClone();
+  symlinkSync(join(root, "node_modules"), join(clone, "node_modules"));
+  return clone;
+}
+
 /** The variables of a shell whose PATH has these programs alone. Each is a name or a path. */
 export function shellWith(...programs: readonly string[]): Record<string, string> {
   const folder = temporaryFolder();

@@ -1,7 +1,7 @@
 /** The README's commands in a fresh clone, on a machine that has one runtime and nothing else. */
-import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, symlinkSync, utimesSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freshClone, shellWith } from "../support/fresh-clone.ts";
+import { freshClone, freshCloneWithPackages, shellWith } from "../support/fresh-clone.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { Page } from "../support/listings.ts";
 import { RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
@@ -78,8 +78,7 @@ describe("a fresh clone", () => {
   });
 
   it("scripts/consul in a download without .git builds again only after a file was edited, added or removed", async () => {
-    const cwd = freshClone();
-    symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"));
+    const cwd = freshCloneWithPackages();
     const builds = async () =>
       /building/.test((await run("scripts/consul", ["version"], { cwd, env: { CONSUL_AS_BUILT: "" } })).stderr);
     assert.deepEqual([await builds(), await builds()], [true, false]);

@@ -1,11 +1,11 @@
 /** The built playground, opened from a file in Chromium. */
 import { execFileSync } from "node:child_process";
-import { readFileSync, rmSync, symlinkSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { pathToFileURL } from "node:url";
 import type { Page } from "playwright-core";
-import { freshClone } from "../support/fresh-clone.ts";
+import { freshCloneWithPackages } from "../support/fresh-clone.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { root, run, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
@@ -270,8 +270,7 @@ describe("the playground", () => {
   );
 
   it("`npm run playground` builds the page and opens a browser or prints the URL", async () => {
-    const cwd = freshClone();
-    symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"));
+    const cwd = freshCloneWithPackages();
     const built = join(cwd, "docs/playground.html");
     const address = pathToFileURL(built).href;
     for (const [browser, said] of [

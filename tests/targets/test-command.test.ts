@@ -1,7 +1,7 @@
 /** scripts/test, with small planted test files in a copy of the clone. */
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freshClone, shellWith } from "../support/fresh-clone.ts";
+import { freshClone, freshCloneWithPackages, shellWith } from "../support/fresh-clone.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { plantIn } from "../support/planted-folder.ts";
 import { root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
@@ -10,8 +10,7 @@ import { root, run, runtimeProgram, temporaryFolder } from "../support/program.t
 const pathWith = (...runtimes: string[]): string => `${shellWith(...runtimes)["PATH"]}:${process.env["PATH"]}`;
 
 describe("scripts/test", () => {
-  const cwd = freshClone();
-  symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"));
+  const cwd = freshCloneWithPackages();
   const pidFile = join(cwd, "pid");
   const bodies = {
     passes: `writeFileSync(${JSON.stringify(pidFile)}, String(spawn("sleep", ["600"], { stdio: "ignore" }).on("spawn", function () { this.unref(); }).pid))`,
