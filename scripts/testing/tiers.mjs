@@ -245,6 +245,9 @@ function tierTestJobs(tests, { tier, filters, runtime, watch }) {
     const runtimes = reaches(everywhere) ? runtimeNames : [only];
     return suites.flatMap((suite) => [...runtimes.map((name) => testJob(suite, name, tier)), ...executableJobs(suite, tier)]);
   });
+  // The search for the rarest planted errors needs this many seeds. A file of this tier that a
+  // filter has chosen without --long keeps its own default.
+  if (tier === "long") for (const { env } of jobs) env.MUTATION_SEEDS = process.env.MUTATION_SEEDS ?? "4000";
   // Single files have the index -1, and so come first.
   return jobs.sort((left, right) => groupOrder.indexOf(left.name) - groupOrder.indexOf(right.name));
 }
@@ -270,14 +273,8 @@ function testJob(suite, runtime, tier) {
     needsConsul121: ofConsul121.test(suite.name),
     downloads: downloads.test(suite.name),
     timeoutSeconds: timeoutOf(suite, tier),
-    env: environmentOf(tier),
+    env: { TEST_TIER: tier },
   };
-}
-
-function environmentOf(tier) {
-  if (tier !== "long") return { TEST_TIER: tier };
-  // The search for the rarest planted errors needs this many seeds.
-  return { TEST_TIER: tier, MUTATION_SEEDS: process.env.MUTATION_SEEDS ?? "4000" };
 }
 
 function executableJobs(suite, tier) {
