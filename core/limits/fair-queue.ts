@@ -36,6 +36,12 @@ export class FairQueue<Item> {
     if (source.items.size === 0 && source.debt === 0) this.#sources.delete(name);
   }
 
+  /** Returns the oldest item of a source. */
+  oldestOf(name: string): Item | undefined {
+    const [oldest] = this.#sources.get(name)?.items ?? [];
+    return oldest;
+  }
+
   /** Returns the item that `shift` would remove. */
   peek(): Item | undefined {
     return this.#next()?.item;

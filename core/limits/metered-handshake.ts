@@ -1,60 +1,136 @@
 /**
- * Charges an unauthenticated caller's TLS handshake by the bytes that it sends. Node and Bun check
- * every signature in a chain of certificates, even in one that leads to no CA, so the sender
- * chooses the cost. They do it while they read, so the bytes have to wait for the budget before TLS
- * gets them.
+ * TLS for a caller that has shown no credential. A runtime handles all records that it gets in one
+ * step, and the sender chooses what they cost: with a key on a slow curve, a long certificate
+ * chain, or thousands of KeyUpdate messages. So the raw bytes reach TLS in small pieces, and each
+ * piece waits for a turn of the scheduler, which measures it.
  */
 import type { ByteStream } from "../ports/streams.ts";
+import { CancelSource } from "../time/cancel-source.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Bytes } from "../values/bytes.ts";
-import type { TimeBudgetCharge } from "./unauthenticated.ts";
+import type { WorkQueue } from "./scheduler.ts";
+import type { UnauthenticatedCaller } from "./unauthenticated.ts";
 
 /** This holds a ClientHello and eight certificates with RSA keys of 4,096 bits. */
 const handshakeBytesMax = 16 * 1024;
-/** The highest measured cost: a chain of RSA keys with huge exponents, on Node. */
-const costPerByte: Millis = 0.006;
+/** So many bytes of KeyUpdate messages take a few milliseconds. */
+const pieceBytesMax = 4096;
+/** How much time the input of a public listener's client may take before it counts as a flood. */
+const burstTimeMax: Millis = 100;
+
+export interface MeteringOptions {
+  readonly caller: UnauthenticatedCaller;
+  /**
+   * For a listener that serves callers without a credential. After the handshake, their input waits
+   * in this queue instead of being throttled, unless it is a flood.
+   */
+  readonly publicQueue?: WorkQueue | undefined;
+}
 
 /**
- * Runs `handshake` on a stream that reads within the budget until the handshake is complete. Bytes
- * beyond `handshakeBytesMax` are held back until then, so a longer handshake times out.
+ * Runs `handshake` on a stream that is metered until the caller has authenticated, or the
+ * connection's account is verified. Bytes beyond `handshakeBytesMax` are held back until the
+ * handshake is complete, so a longer handshake times out.
  */
 export async function meteredHandshake<Result>(
   stream: ByteStream,
-  charge: Pick<TimeBudgetCharge, "add" | "isWaived">,
+  options: MeteringOptions,
   handshake: (stream: ByteStream) => Promise<Result>,
 ): Promise<Result> {
-  if (charge.isWaived) return handshake(stream);
-  let isOver = false;
-  let bytesLeft = handshakeBytesMax;
-  let held: Bytes | undefined;
-  let end = (): void => {};
-  const ended = new Promise<void>((resolve) => (end = resolve));
+  const metered = new MeteredStream(stream, options);
+  try {
+    return await handshake(metered);
+  } finally {
+    metered.onHandshakeEnd();
+  }
+}
 
-  async function read(): Promise<Bytes | undefined> {
-    const chunk = held ?? (await stream.read());
-    held = undefined;
-    if (chunk === undefined || isOver) return chunk;
-    const length = Math.min(chunk.length, bytesLeft);
-    bytesLeft -= length;
-    await (length === 0 ? ended : Promise.race([ended, charge.add(length * costPerByte)]));
-    if (isOver || length === chunk.length) return chunk;
-    held = chunk.subarray(length);
+class MeteredStream implements ByteStream {
+  readonly local: ByteStream["local"];
+  readonly remote: ByteStream["remote"];
+  readonly account: ByteStream["account"];
+  readonly #stream: ByteStream;
+  readonly #options: MeteringOptions;
+  readonly #aborted = new CancelSource();
+  /** The rest of the last chunk. */
+  #held: Bytes | undefined;
+  /** Undefined after the handshake. */
+  #handshakeBytesLeft: number | undefined = handshakeBytesMax;
+  #whenHandshakeEnds: (() => void) | undefined;
+  /** The time that queued input has taken since the sender last paused. */
+  #burstTime: Millis = 0;
+
+  constructor(stream: ByteStream, options: MeteringOptions) {
+    this.local = stream.local;
+    this.remote = stream.remote;
+    this.account = stream.account;
+    this.#stream = stream;
+    this.#options = options;
+  }
+
+  onHandshakeEnd(): void {
+    this.#handshakeBytesLeft = undefined;
+    this.#whenHandshakeEnds?.();
+  }
+
+  read(): Promise<Bytes | undefined> {
+    return this.#held === undefined && this.#hasCredential ? this.#stream.read() : this.#readPiece();
+  }
+
+  get #hasCredential(): boolean {
+    return this.#options.caller.isAuthenticated || this.account?.isVerified === true;
+  }
+
+  async #readPiece(): Promise<Bytes | undefined> {
+    const isNewChunk = this.#held === undefined;
+    const chunk = this.#held ?? (await this.#stream.read());
+    this.#held = undefined;
+    if (chunk === undefined || this.#hasCredential) return chunk;
+
+    if (isNewChunk && chunk.length < pieceBytesMax) this.#burstTime = 0;
+    if (this.#handshakeBytesLeft === 0) await this.#handshakeEnd();
+    await this.#turn();
+
+    const length = Math.min(chunk.length, pieceBytesMax, this.#handshakeBytesLeft ?? pieceBytesMax);
+    if (this.#handshakeBytesLeft !== undefined) this.#handshakeBytesLeft -= length;
+    if (length === chunk.length) return chunk;
+    this.#held = chunk.subarray(length);
     return chunk.subarray(0, length);
   }
 
-  try {
-    return await handshake({
-      local: stream.local,
-      remote: stream.remote,
-      account: stream.account,
-      read,
-      write: (chunk) => stream.write(chunk),
-      drained: () => stream.drained(),
-      closeWrite: () => stream.closeWrite(),
-      abort: (reason) => stream.abort(reason),
+  #handshakeEnd(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#whenHandshakeEnds = resolve;
     });
-  } finally {
-    isOver = true;
-    end();
+  }
+
+  #turn(): Promise<void> | undefined {
+    const { caller, publicQueue } = this.#options;
+    const cancel = this.#aborted;
+    const isThrottled = publicQueue === undefined || this.#handshakeBytesLeft !== undefined || this.#burstTime > burstTimeMax;
+    if (isThrottled) return caller.nextTurn(cancel);
+    if (!publicQueue.mustWait()) return undefined;
+
+    const onEnd = (time: Millis): void => {
+      this.#burstTime += time;
+    };
+    return publicQueue.next(this.remote.host, { cancel, onEnd });
+  }
+
+  write(chunk: Bytes): boolean {
+    return this.#stream.write(chunk);
+  }
+
+  drained(): Promise<void> {
+    return this.#stream.drained();
+  }
+
+  closeWrite(): Promise<void> {
+    return this.#stream.closeWrite();
+  }
+
+  abort(reason: Error): void {
+    this.#aborted.abort(reason);
+    this.#stream.abort(reason);
   }
 }

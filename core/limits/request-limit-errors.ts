@@ -5,6 +5,7 @@
 import { AgentError } from "../errors/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { BackoffRange } from "./backoff.ts";
+import type { RefusalLog } from "./refusal-log.ts";
 
 export const retryElsewhereMessage = "rate limit exceeded, try again later or against a different server";
 export const retryLaterMessage = "rate limit exceeded for operation that can only be performed by the leader, try again later";
@@ -32,4 +33,11 @@ function isRateLimited(error: unknown, message: string): boolean {
 /** The backoff after such an error. As in Consul, it allows about five attempts. */
 export function requestLimitBackoff(holdTimeout: Millis): BackoffRange {
   return { min: holdTimeout / 16, max: holdTimeout };
+}
+
+/** Logs that a request was refused because the earlier ones of its client are still queued. */
+export function logOverload(refusals: Pick<RefusalLog, "log">, client: string): void {
+  const message =
+    "Refusing requests, because the agent is overloaded. Reduce this client's load, or give the agent more CPU time";
+  refusals.log(message, { client }, "CPU time");
 }

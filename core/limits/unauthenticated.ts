@@ -3,36 +3,39 @@
  * caller can reach uses them, so that unauthenticated callers cannot take the connections or time
  * of members.
  *
- *   connection ──► UnauthenticatedSlots ──► TimeBudget: wait ──► handshake, parsing ──► proved: place and time are given back
- *                    │ full                                                  └──► not proved: the time stays spent
+ *   connection ──► a slot ──► throttled turns: handshake, parsing ──► authenticated: slot and time are given back
+ *                    │ full                                       └──► not authenticated: the time stays spent
  *                    └─► the oldest connection of the source that has the most is closed
  *
  * A source is an IP address, or whatever else tells callers apart before they are authenticated.
  */
 
 import { AgentError } from "../errors/errors.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
+import type { Clock } from "../ports/clock.ts";
+import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
 import { descriptorsAssumed } from "./descriptors.ts";
-import { FairQueue } from "./fair-queue.ts";
 import type { RefusalLog } from "./refusal-log.ts";
+import { queueDelayMax, queueTimeoutError, turnCostMax, WorkQueue, type WorkQueueOptions } from "./scheduler.ts";
 
 /** The share of the thread's time that unauthenticated callers get at one listener or method. */
 export const unauthenticatedCpuShare = 0.2;
 /** The share at a listener that requires no certificate, where every client is unauthenticated. */
 export const publicListenerCpuShare = 0.4;
-/** The time of a TLS handshake, which cannot be measured. metered-handshake.ts adds to it. */
+/** The minimum charge for a TLS handshake. It also covers accepting and closing the connection. */
 export const handshakeCost: Millis = 2;
 
 /** An unused budget accumulates for this long. */
 const savedFor: Millis = 2000;
-/** Callers give up on a handshake after five seconds. */
-const waitMax: Millis = 4000;
-const waitingMax = 8192;
-const refusalMessage =
-  "Refusing handshakes, logins or certificate requests, because callers without a credential have used up their share of the CPU time. No setting raises this limit";
+/**
+ * For each new caller, those that have begun get this much time, which is enough to finish a
+ * handshake. Otherwise thousands of handshakes could begin, and all of them time out.
+ */
+const admissionCost: Millis = 5;
+const throttledMessage =
+  "Delaying or refusing TLS connections, logins or certificate requests, because callers without a credential have used up their share of the CPU time. No setting raises this limit";
 /** Beyond this limit, the sources that authenticated least recently are forgotten. */
-const provenMax = 16_384;
+const knownSourcesMax = 16_384;
 /** The unauthenticated callers of one listener get at most this share of the file descriptors. */
 const descriptorShare = 1 / 8;
 
@@ -94,126 +97,144 @@ export class UnauthenticatedSlots {
   }
 }
 
-/** The time that one piece of work is charged. */
-export interface TimeBudgetCharge {
-  /** True if the work began without waiting, because its source authenticated the last time. */
-  readonly isWaived: boolean;
-  /** Waits until the budget has `time` more for this work. Rejects with `rate-limited`. */
-  add(time: Millis): Promise<void>;
-  /** Charges the time that `part` takes instead of the estimate. It must not wait for others. */
+/** One connection or request of a caller that has shown no credential yet. */
+export interface UnauthenticatedCaller {
+  readonly isAuthenticated: boolean;
+  /**
+   * Waits for a turn, whose time is charged to this caller. Rejects with `rate-limited` if that
+   * takes too long, or with the reason of `cancel`.
+   */
+  nextTurn(cancel?: Cancel): Promise<void>;
+  /**
+   * Charges the time that `part` takes instead of the estimate. It is for Web Crypto, which works
+   * outside of turns. `part` must not wait for others.
+   */
   measure<Result>(part: () => Promise<Result>): Promise<Result>;
-  /** Refunds the time, because the caller has authenticated. */
-  refund(): void;
+  /** Refunds the time, because the caller has shown a credential. */
+  authenticate(): void;
 }
 
 /**
- * A token bucket of time. While it is empty, the sources wait and take turns. A source whose last
- * work was refunded does not wait, so a flood does not delay the members that are known.
+ * The scheduler's queues for the unauthenticated callers of one listener or method. They have the
+ * lowest priority, and are throttled to a share of the time even if the thread is idle. A source
+ * whose last caller has authenticated is not throttled, so a flood does not delay known members.
  */
-export class TimeBudget {
+export class UnauthenticatedQueues {
   readonly #clock: Clock;
   readonly #share: number;
   readonly #refusals: Pick<RefusalLog, "log">;
-  readonly #proven = new Set<string>();
-  readonly #slots = new UnauthenticatedSlots(waitingMax);
-  readonly #waiting = new FairQueue<() => void>();
-  #balance: Millis;
-  #at: Millis;
-  #timer: Timer | undefined;
+  readonly #knownSources = new Set<string>();
+  readonly #unknownQueues: CallerQueues;
+  readonly #knownQueues: CallerQueues;
+  /** When the share will have paid for all time that was charged. */
+  #paidAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, share: number, refusals: Pick<RefusalLog, "log">) {
     this.#clock = clock;
-    this.#refusals = refusals;
     this.#share = share;
-    this.#balance = share * savedFor;
-    this.#at = clock.monotonic();
+    this.#refusals = refusals;
+    this.#unknownQueues = createCallerQueues(clock, { throttledUntil: () => this.#paidAt });
+    this.#knownQueues = createCallerQueues(clock, {});
   }
 
   /**
-   * Runs `work` when the budget allows it. `estimate` is reserved until the work is measured, so it
-   * bounds how many run at once. Rejects with `rate-limited` if the work cannot begin in time.
+   * Runs `work` in a turn of `source`. `estimate` is charged at once, so it bounds how many callers
+   * are served at the same time. Rejects with `rate-limited` if the work cannot begin in time.
    */
-  async spend<Result>(source: string, estimate: Millis, work: (charge: TimeBudgetCharge) => Promise<Result>): Promise<Result> {
-    const isWaived = this.#proven.has(source);
-    let paid = isWaived ? 0 : estimate;
-    if (paid > 0) await this.#reserve(source, paid);
-    let measured: Millis | undefined;
-    let added = 0;
-    let isRefunded = false;
-    const settle = (cost: Millis): void => {
-      this.#add(paid - cost);
-      paid = cost;
-      this.#serve();
+  async admit<Result>(
+    source: string,
+    estimate: Millis,
+    work: (caller: UnauthenticatedCaller) => Promise<Result>,
+  ): Promise<Result> {
+    let isAuthenticated = false;
+    let hasEnded = false;
+    let turnTime: Millis = 0;
+    let measuredTime: Millis | undefined;
+    let charged: Millis = 0;
+
+    const updateCharge = (): void => {
+      const cost = isAuthenticated ? 0 : Math.max(turnTime, measuredTime ?? estimate);
+      this.#charge(cost - charged);
+      charged = cost;
+      if (cost > estimate && this.#paidAt > this.#clock.monotonic()) this.#log(source);
     };
-    const measure = <Part>(part: () => Promise<Part>): Promise<Part> => {
-      const begun = this.#clock.monotonic();
-      return part().finally(() => {
-        measured = (measured ?? 0) + this.#clock.monotonic() - begun;
-        if (!isRefunded) settle(measured);
+    const onEnd = (time: Millis): void => {
+      turnTime += time;
+      updateCharge();
+    };
+    const nextTurn = (stage: keyof CallerQueues, cancel?: Cancel): Promise<void> => {
+      const isKnown = !hasEnded && this.#knownSources.has(source);
+      const queues = isKnown ? this.#knownQueues : this.#unknownQueues;
+      return queues[stage].next(source, { cancel, timeout: queueDelayMax, onEnd }).catch((error: unknown) => {
+        if (error !== queueTimeoutError) throw error;
+        // The caller may have authenticated while its next input was waiting.
+        if (!isAuthenticated) throw this.#refuse(source);
       });
     };
-    const add = async (time: Millis): Promise<void> => {
-      await this.#reserve(source, time);
-      paid += time;
-      added += time;
-      if (isRefunded) settle(0);
+    const caller: UnauthenticatedCaller = {
+      get isAuthenticated() {
+        return isAuthenticated;
+      },
+      nextTurn: (cancel) => nextTurn("admitted", cancel),
+      measure: (part) => {
+        const begun = this.#clock.monotonic();
+        return part().finally(() => {
+          measuredTime = (measuredTime ?? 0) + Math.min(this.#clock.monotonic() - begun, turnCostMax);
+          updateCharge();
+        });
+      },
+      authenticate: () => {
+        isAuthenticated = true;
+        this.#remember(source);
+        updateCharge();
+      },
     };
-    const refund = (): void => {
-      isRefunded = true;
-      this.#remember(source);
-      settle(0);
-    };
+
+    await nextTurn("new");
     try {
-      return await work({ isWaived, add, measure, refund });
+      return await work(caller);
     } finally {
-      if (!isRefunded) {
-        this.#proven.delete(source);
-        settle((measured ?? estimate) + added);
-      }
+      hasEnded = true;
+      if (!isAuthenticated) this.#knownSources.delete(source);
     }
   }
 
-  #remember(source: string): void {
-    this.#proven.delete(source);
-    if (this.#proven.size >= provenMax) this.#proven.delete(this.#proven.values().next().value as string);
-    this.#proven.add(source);
-  }
-
-  #add(time: Millis): void {
+  /** A negative `time` is a refund. */
+  #charge(time: Millis): void {
     const now = this.#clock.monotonic();
-    this.#balance = Math.min(this.#share * savedFor, this.#balance + (now - this.#at) * this.#share + time);
-    this.#at = now;
+    const paidAt = Math.max(this.#paidAt, now - savedFor) + time / this.#share;
+    // Known sources are not throttled, so without a bound their debt could lock out all others.
+    this.#paidAt = Math.min(paidAt, now + savedFor);
+    if (time < 0) this.#unknownQueues.new.onThrottleChanged();
   }
 
-  #reserve(source: string, time: Millis): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const end = (): void => {
-        timer.cancel();
-        leave();
-        this.#waiting.delete(source, begin);
-      };
-      const begin = (): void => {
-        end();
-        this.#add(-time);
-        resolve();
-      };
-      const refuse = (): void => {
-        end();
-        this.#refusals.log(refusalMessage, { client: source });
-        // Consul's clients recognise this text, and back off.
-        reject(new AgentError("rate-limited", { message: "Rate limit reached, try again later" }));
-      };
-      const timer = this.#clock.after(waitMax, refuse);
-      const leave = this.#slots.take(source, refuse);
-      this.#waiting.add(source, begin);
-      this.#serve();
-    });
+  #remember(source: string): void {
+    const known = this.#knownSources;
+    known.delete(source);
+    if (known.size >= knownSourcesMax) known.delete(known.values().next().value as string);
+    known.add(source);
   }
 
-  #serve(): void {
-    this.#add(0);
-    while (this.#balance > 0 && this.#waiting.size > 0) this.#waiting.shift()?.();
-    this.#timer?.cancel();
-    if (this.#waiting.size > 0) this.#timer = this.#clock.after(1 - this.#balance / this.#share, () => this.#serve());
+  #refuse(source: string): AgentError {
+    this.#log(source);
+    // Consul's clients recognise this text, and back off.
+    return new AgentError("rate-limited", { message: "Rate limit reached, try again later" });
   }
+
+  #log(source: string): void {
+    this.#refusals.log(throttledMessage, { client: source });
+  }
+}
+
+interface CallerQueues {
+  /** For the first turn of each caller. */
+  readonly new: WorkQueue;
+  readonly admitted: WorkQueue;
+}
+
+function createCallerQueues(clock: Clock, options: WorkQueueOptions): CallerQueues {
+  return {
+    new: new WorkQueue(clock, "bulk", { ...options, turnCostMin: admissionCost }),
+    admitted: new WorkQueue(clock, "bulk", options),
+  };
 }

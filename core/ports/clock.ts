@@ -32,6 +32,8 @@ export interface Clock {
    * timers are never delayed.
    */
   readonly pauseAware?: Clock;
+  /** The clock of which this one is a variant. Both then share one scheduler. */
+  readonly wrapped?: Clock;
   /**
    * Returns the monotonic time up to which the process has had a chance to read all network input.
    * It never decreases, and equals the current time except shortly after a pause. Only pause-aware

@@ -58,6 +58,11 @@ interface HttpLimits {
   /** The maximum number of bytes of all headers together. Larger requests get a 431. */
   readonly headerBytesMax: number;
   /**
+   * The path prefixes of requests that renew a TTL. An overloaded server never refuses them, and
+   * does not queue them behind other requests. Default: none.
+   */
+  readonly renewalPaths?: readonly string[];
+  /**
    * The maximum size of a body for `fetch`, which receives it fully buffered. Larger requests get a
    * 413. Default: 16 MiB.
    */

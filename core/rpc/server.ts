@@ -12,17 +12,18 @@ import { type ByteAllowance, ByteBudget, ByteReservation, budgetExceededMessage 
 import { Fields } from "../codec/fields.ts";
 import { type Encodable, Encoded, Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
-import { unlessCancelled } from "../errors/cancellation.ts";
 import { AgentError, hasErrorCode, messageOf, rejected } from "../errors/errors.ts";
 import { type ConnectionAccount, replaceCharge, unlimitedAccount } from "../limits/connection-budget.ts";
 import { descriptorsRemedy } from "../limits/descriptors.ts";
 import { FairSemaphore } from "../limits/fair-semaphore.ts";
 import { meteredHandshake } from "../limits/metered-handshake.ts";
 import { RefusalLog } from "../limits/refusal-log.ts";
-import { SharedTurns } from "../limits/turns.ts";
+import { logOverload, retryElsewhereMessage } from "../limits/request-limit-errors.ts";
+import { WorkQueue } from "../limits/scheduler.ts";
 import {
   handshakeCost,
-  TimeBudget,
+  type UnauthenticatedCaller,
+  UnauthenticatedQueues,
   UnauthenticatedSlots,
   unauthenticatedCpuShare,
   unauthenticatedSlotsOf,
@@ -124,10 +125,18 @@ export function createRpcServer(options: RpcServerOptions): RpcServer {
 
 /** The memory of a stream with a call that waits, besides its arguments. It bounds their number. */
 const streamBytes = 8 * 1024;
-/** An unauthenticated request is so small that decoding it takes less than `unverifiedCallCost`. */
+/** An unauthenticated request is so small that decoding it takes less than a turn. */
 const unverifiedRequestBytesMax = 32 * 1024;
-const unverifiedCallCost: Millis = 2;
 const unverifiedTimeMax: Millis = 30_000;
+
+/** A session ends, or a client agent leaves this server, if these calls wait for too long. */
+const criticalMethods: ReadonlySet<string> = new Set(["Session.Renew", "Status.Ping"]);
+
+/** A caller without a certificate, and the few methods that it may call. */
+interface UnverifiedAccess {
+  readonly caller: UnauthenticatedCaller;
+  readonly handlers: Handlers;
+}
 
 type Opening = Awaited<ReturnType<typeof readFirstByte>>;
 type Handlers = RpcServerOptions["handlers"];
@@ -138,10 +147,13 @@ class Server implements RpcServer {
   /** A connection has an `entrant` once the gate has accepted it. */
   readonly #connections = new Map<ByteStream, AcceptedConnection | undefined>();
   readonly #unauthenticated: UnauthenticatedSlots;
-  readonly #unauthenticatedTime: TimeBudget;
+  readonly #unauthenticatedQueues: UnauthenticatedQueues;
   readonly #semaphore: FairSemaphore;
   readonly #refusals: RefusalLog;
-  readonly #turns: SharedTurns;
+  /** For the frames of yamux, which include keep-alives, and for `criticalMethods`. */
+  readonly #criticalQueue: WorkQueue;
+  readonly #callQueue: WorkQueue;
+  readonly #largeArgumentsQueue: WorkQueue;
   #stopped = false;
   readonly #accepted: Counter;
   readonly #requests: Counter;
@@ -151,12 +163,14 @@ class Server implements RpcServer {
   constructor(options: RpcServerOptions) {
     this.#options = options;
     const { metrics = noMetrics, limits } = options;
-    this.#turns = new SharedTurns(options.clock);
+    this.#criticalQueue = new WorkQueue(options.clock, "critical");
+    this.#callQueue = new WorkQueue(options.clock, "normal");
+    this.#largeArgumentsQueue = new WorkQueue(options.clock, "bulk");
     this.#refusals = new RefusalLog(options.clock, options.logger, options.warnings);
     // The listener limits the total by the memory and the file descriptors.
     this.#semaphore = new FairSemaphore(Number.POSITIVE_INFINITY, limits.connectionsPerClientMax);
     this.#unauthenticated = new UnauthenticatedSlots(unauthenticatedSlotsOf(limits.descriptorsMax));
-    this.#unauthenticatedTime = new TimeBudget(options.clock, unauthenticatedCpuShare, this.#refusals);
+    this.#unauthenticatedQueues = new UnauthenticatedQueues(options.clock, unauthenticatedCpuShare, this.#refusals);
     this.#accepted = metrics.counter("rpc.accept_conn");
     this.#requests = metrics.counter("rpc.request");
     this.#requestErrors = metrics.counter("rpc.request_error");
@@ -238,10 +252,10 @@ class Server implements RpcServer {
 
   /** Like {@link #admit}, after a handshake. Only a handshake that leads nowhere costs budget. */
   #admitSecure(stream: ByteStream, rest: ByteStream): Promise<Opening | undefined> {
-    return this.#unauthenticatedTime.spend(stream.remote.host, handshakeCost, async (charge) => {
-      const secure = await meteredHandshake(rest, charge, (metered) => this.#secure(stream, metered, "rpc"));
+    return this.#unauthenticatedQueues.admit(stream.remote.host, handshakeCost, async (caller) => {
+      const secure = await meteredHandshake(rest, { caller }, (metered) => this.#secure(stream, metered, "rpc"));
       const admitted = secure && this.#admit(stream, await this.#firstByte(secure), secure.peer);
-      if (admitted !== undefined) charge.refund();
+      if (admitted !== undefined) caller.authenticate();
       return admitted;
     });
   }
@@ -290,17 +304,17 @@ class Server implements RpcServer {
 
   async #serveUnverified(plain: ByteStream, rest: ByteStream): Promise<void> {
     const { clock, handlers, unverifiedMethods = [] } = this.#options;
-    const { host } = plain.remote;
-    const stream = await this.#unauthenticatedTime.spend(host, handshakeCost, () => this.#secure(plain, rest, "unverified"));
+    const { caller, stream } = await this.#unauthenticatedQueues.admit(plain.remote.host, handshakeCost, async (caller) => ({
+      caller,
+      stream: await meteredHandshake(rest, { caller }, (metered) => this.#secure(plain, metered, "unverified")),
+    }));
     if (stream === undefined) return;
-    const open = new Map<string, RpcHandler>();
-    for (const [method, handler] of handlers)
-      if (unverifiedMethods.includes(method))
-        open.set(method, (args, call) => this.#unauthenticatedTime.spend(host, unverifiedCallCost, () => handler(args, call)));
+
+    const open = new Map([...handlers].filter(([method]) => unverifiedMethods.includes(method)));
     const timer = clock.after(unverifiedTimeMax, () => stream.abort(new AgentError("timeout", { message: "i/o timeout" })));
     try {
       // The charge for TLS covers such a small request.
-      await this.#serveCalls(stream, new CancelSource(), new ByteBudget(unverifiedRequestBytesMax), open);
+      await this.#serveCalls(stream, new CancelSource(), new ByteBudget(unverifiedRequestBytesMax), { caller, handlers: open });
     } finally {
       timer.cancel();
     }
@@ -311,7 +325,7 @@ class Server implements RpcServer {
     for (const [stream, entrant] of this.#connections) {
       const rejectReason = entrant && this.#options.acceptor?.rejectReason(entrant);
       if (rejectReason !== undefined) this.#refuse(stream, rejectReason);
-      if (this.#turns.over) await this.#turns.next();
+      if (this.#callQueue.over) await this.#callQueue.next();
     }
   }
 
@@ -325,7 +339,7 @@ class Server implements RpcServer {
       const session = new YamuxSession(dependencies, {
         side: "server",
         clock: this.#options.clock,
-        turns: this.#turns,
+        turns: this.#criticalQueue,
         accept: (stream) => void this.#serveStream(stream, stream.cancel),
       });
       dependencies.account?.onClose(() => session.close(connectionClosed));
@@ -355,18 +369,14 @@ class Server implements RpcServer {
    * Answers calls until the other side ends the stream, or until it calls an unknown method. Go's
    * server closes the stream in that case too. Resolves when both sides have ended.
    */
-  async #serveCalls(
-    stream: ByteStream,
-    cancel: Cancel,
-    allowance: ByteAllowance,
-    handlers = this.#options.handlers,
-  ): Promise<void> {
+  async #serveCalls(stream: ByteStream, cancel: Cancel, allowance: ByteAllowance, unverified?: UnverifiedAccess): Promise<void> {
+    const { host } = stream.remote;
     const held = new ByteReservation(allowance);
     const reader = new ValueReader(stream);
     const account = accountOf(stream);
     const limits = {
       charge: (length: number) => held.charge(length),
-      nextTurn: () => unlessCancelled(this.#turns.next(), cancel),
+      nextTurn: () => unverified?.caller.nextTurn() ?? this.#largeArgumentsQueue.next(host, { cancel }),
     };
     // Bytes that came behind a request stay in the reader's buffer until the next one is complete.
     let buffered = 0;
@@ -375,13 +385,14 @@ class Server implements RpcServer {
       const before = buffered;
       buffered = reader.capacity;
       replaceCharge(account, { before, after: buffered });
-      return request !== undefined && this.#serveCall(request, stream, cancel, handlers);
+      if (request === undefined) return false;
+      if (unverified === undefined) return this.#scheduleCall(request, stream, cancel);
+
+      await unverified.caller.nextTurn();
+      return this.#serveCall(request, stream, cancel, unverified.handlers);
     };
     try {
-      while (await serveNext()) {
-        held.settle();
-        if (reader.hasMore && this.#turns.over) await this.#turns.next();
-      }
+      while (await serveNext()) held.settle();
       held.settle();
       // The buffer of a refused request stays charged, for as long as the caller keeps its stream.
       await finish(stream);
@@ -389,6 +400,30 @@ class Server implements RpcServer {
       held.settle();
       account.give(buffered);
     }
+  }
+
+  /** Like {@link #serveCall}, in a turn. Drops the call if its caller goes while it waits. */
+  async #scheduleCall(request: RpcRequest, stream: ByteStream, cancel: Cancel): Promise<boolean> {
+    const { host } = stream.remote;
+    const queue = criticalMethods.has(request.method) ? this.#criticalQueue : this.#callQueue;
+    if (queue.mustWait()) {
+      const isRefused = queue === this.#callQueue && request.decodeError === undefined && queue.isOverloaded(host);
+      if (isRefused) return this.#refuseCall(request, stream, cancel);
+      await queue.next(host, { cancel });
+    }
+    return this.#serveCall(request, stream, cancel, this.#options.handlers);
+  }
+
+  /** Agents know this error from `limits.request_limits`. They back off, and repeat the call. */
+  async #refuseCall(request: RpcRequest, stream: ByteStream, cancel: Cancel): Promise<true> {
+    const { host } = stream.remote;
+    // A refusal is cheap, but one connection can ask for any number of them.
+    if (this.#criticalQueue.mustWait()) await this.#criticalQueue.next(host, { cancel });
+    logOverload(this.#refusals, host);
+    this.#requests.add(1);
+    this.#requestErrors.add(1);
+    await send(stream, encodeResponse(request, retryElsewhereMessage, {}));
+    return true;
   }
 
   /** Answers one call. Returns false if the stream ends after it. */

@@ -19,8 +19,8 @@
 import { Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
 import { AgentError, assert } from "../errors/errors.ts";
-import { SharedTurns } from "../limits/turns.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
+import { WorkQueue } from "../limits/scheduler.ts";
+import { type Clock, pauseAwareClock, type Timer } from "../ports/clock.ts";
 import type { Address } from "../ports/net.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import { Fifo } from "../structures/fifo.ts";
@@ -56,8 +56,8 @@ const writeTimeout: Millis = 10_000;
 export interface YamuxOptions {
   readonly side: "client" | "server";
   readonly clock: Clock;
-  /** Default: turns of its own. */
-  readonly turns?: SharedTurns;
+  /** The queue in which frames wait while the thread is busy. Default: one of its own. */
+  readonly turns?: WorkQueue;
   /** Called when the other side opens a stream. If undefined, all such streams are refused. */
   readonly accept?: (stream: YamuxStream) => void;
   /** The maximum number of open streams. Further streams are refused. */
@@ -76,11 +76,12 @@ export class YamuxSession {
   readonly #dependencies: ByteStream;
   readonly #options: YamuxOptions;
   readonly #reader: ValueReader;
-  readonly #turns: SharedTurns;
+  readonly #turns: WorkQueue;
   readonly #streams = new Map<number, Stream>();
   readonly #closed = new CancelSource();
   #nextId: number;
   #goneAway = false;
+  #isWaitingForTurn = false;
   #pingValue = 0;
   #pingDeadline: Timer | undefined;
   #keepAlive: Timer | undefined;
@@ -95,7 +96,7 @@ export class YamuxSession {
     this.#dependencies = dependencies;
     this.#options = options;
     this.#reader = new ValueReader(dependencies);
-    this.#turns = options.turns ?? new SharedTurns(options.clock);
+    this.#turns = options.turns ?? new WorkQueue(options.clock, "critical");
     this.#nextId = options.side === "client" ? 1 : 2;
     this.#armKeepAlive();
     void this.#run();
@@ -166,13 +167,19 @@ export class YamuxSession {
         } else this.#sessionFrame(head);
         if (this.#bufferedBytes > sessionBytesMax) await new Promise<void>((resolve) => this.#whenConsumed(resolve));
         if (this.#controlBytes > controlBytesMax) await this.#blocked;
-        if (this.#reader.hasMore && this.#turns.over) await this.#turns.next();
+        if (this.#reader.hasMore && this.#turns.over) await this.#nextTurn();
       }
       this.close(new AgentError("connection-closed", { message: "EOF" }));
     } catch (error) {
       if (error instanceof ProtocolError) this.#control(frameType.goAway, 0, 0, goAwayReason.protocolError);
       this.close(error instanceof Error ? error : new AgentError("connection-closed", { message: String(error) }));
     }
+  }
+
+  async #nextTurn(): Promise<void> {
+    this.#isWaitingForTurn = true;
+    await this.#turns.next(this.#dependencies.remote.host, { cancel: this.#closed });
+    this.#isWaitingForTurn = false;
   }
 
   /** Waits for the rest of a frame. */
@@ -188,7 +195,7 @@ export class YamuxSession {
     switch (type) {
       case frameType.ping:
         if (flags & flag.syn) this.#control(frameType.ping, flag.ack, 0, length);
-        else if (flags & flag.ack && length === this.#pingValue) this.#pingDeadline?.cancel();
+        else if (flags & flag.ack && length === this.#pingValue) this.#onPingReply();
         return;
       case frameType.goAway:
         if (length !== goAwayReason.normal)
@@ -280,7 +287,7 @@ export class YamuxSession {
   }
 
   async #waitForTransport(): Promise<void> {
-    const timer = this.#options.clock.after(writeTimeout, () =>
+    const timer = pauseAwareClock(this.#options.clock).after(writeTimeout, () =>
       this.close(new AgentError("timeout", { message: "connection write timeout" })),
     );
     try {
@@ -295,15 +302,29 @@ export class YamuxSession {
   }
 
   #armKeepAlive(): void {
-    const { clock } = this.#options;
-    this.#keepAlive = clock.after(keepAliveInterval, () => {
-      this.#pingValue = (this.#pingValue + 1) >>> 0;
-      this.#control(frameType.ping, flag.syn, 0, this.#pingValue);
-      this.#pingDeadline = clock.after(writeTimeout, () =>
-        this.close(new AgentError("timeout", { message: "keepalive timeout" })),
-      );
+    this.#keepAlive = this.#options.clock.after(keepAliveInterval, () => {
+      if (this.#pingDeadline === undefined) this.#ping();
       this.#armKeepAlive();
     });
+  }
+
+  #ping(): void {
+    this.#pingValue = (this.#pingValue + 1) >>> 0;
+    this.#armPingDeadline();
+    this.#control(frameType.ping, flag.syn, 0, this.#pingValue);
+  }
+
+  #armPingDeadline(): void {
+    this.#pingDeadline = pauseAwareClock(this.#options.clock).after(writeTimeout, () => {
+      // The reply may be among the frames that this agent has not had time to read.
+      if (this.#isWaitingForTurn) this.#armPingDeadline();
+      else this.close(new AgentError("timeout", { message: "keepalive timeout" }));
+    });
+  }
+
+  #onPingReply(): void {
+    this.#pingDeadline?.cancel();
+    this.#pingDeadline = undefined;
   }
 }
 
@@ -315,7 +336,7 @@ interface Link {
   readonly local: Address;
   readonly remote: Address;
   readonly account: ByteStream["account"];
-  readonly turns: SharedTurns;
+  readonly turns: WorkQueue;
   blocked(): Promise<void> | undefined;
   data(id: number, content: Bytes): void;
   control(flags: number, id: number, credit: number): void;
@@ -373,7 +394,7 @@ class Stream implements YamuxStream {
       this.#giveBack(chunk.length);
       // One turn of the session may have buffered more calls than a turn can answer.
       const { turns } = this.#link;
-      return this.#received.length > 0 && turns.over ? turns.next().then(() => chunk) : Promise.resolve(chunk);
+      return this.#received.length > 0 && turns.over ? turns.next(this.remote.host).then(() => chunk) : Promise.resolve(chunk);
     }
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (this.#readingEnded) return Promise.resolve(undefined);

@@ -7,7 +7,8 @@ import { Malformed } from "../codec/msgpack.ts";
 import { AgentError, messageOf } from "../errors/errors.ts";
 import { unlimitedAccount } from "../limits/connection-budget.ts";
 import { FairSemaphore } from "../limits/fair-semaphore.ts";
-import { inTurns, SharedTurns, Turns } from "../limits/turns.ts";
+import { WorkQueue } from "../limits/scheduler.ts";
+import { inTurns, Turns } from "../limits/turns.ts";
 import { UnauthenticatedSlots } from "../limits/unauthenticated.ts";
 import { type Clock, runInMicrotask, runSoon, type Timer } from "../ports/clock.ts";
 import type { Crypto } from "../ports/crypto.ts";
@@ -94,13 +95,13 @@ export class GossipDriver {
   /** The last complaint since then, and their number. Logged when the interval is over. */
   #kept: { text: string; count: number; readonly timer: Timer } | undefined;
   readonly #open = new Set<ByteStream>();
-  readonly #inboundTurns: SharedTurns;
+  readonly #inboundTurns: WorkQueue;
   /** The time that the packets of each address have taken in this iteration of the event loop. */
   readonly #packetTime = new Map<string, Millis>();
 
   constructor(ports: DriverPorts, options: DriverOptions) {
     this.#ports = ports;
-    this.#inboundTurns = new SharedTurns(ports.clock);
+    this.#inboundTurns = new WorkQueue(ports.clock, "bulk");
     this.#streamOptions = {
       sealer: { crypto: ports.crypto, keyring: options.keyring, verifyOutgoing: options.verifyOutgoing ?? true },
       compress: options.compress ?? true,

@@ -52,6 +52,10 @@ export class PauseAwareClock implements Clock {
     this.#readUntil = clock.monotonic();
   }
 
+  get wrapped(): Clock {
+    return this.#clock;
+  }
+
   monotonic(): Millis {
     return this.#clock.monotonic();
   }

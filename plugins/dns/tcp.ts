@@ -9,12 +9,13 @@ import { encodeFrames, type FrameReader, readFrame, takeFrame } from "../../core
 import { headerBytes } from "../../core/dns/packets.ts";
 import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import { descriptorsRemedy } from "../../core/limits/descriptors.ts";
+import { meteredHandshake } from "../../core/limits/metered-handshake.ts";
 import { RefusalLog } from "../../core/limits/refusal-log.ts";
-import { SharedTurns } from "../../core/limits/turns.ts";
+import { WorkQueue } from "../../core/limits/scheduler.ts";
 import {
   handshakeCost,
   publicListenerCpuShare,
-  TimeBudget,
+  UnauthenticatedQueues,
   UnauthenticatedSlots,
   unauthenticatedSlotsOf,
 } from "../../core/limits/unauthenticated.ts";
@@ -46,18 +47,18 @@ type Secure = (stream: ByteStream) => Promise<ByteStream>;
 
 export class TcpConnections {
   readonly #service: TcpConnectionsOptions;
-  readonly #turns: SharedTurns;
+  readonly #turns: WorkQueue;
   readonly #refusals: RefusalLog;
   /** DNS has no credentials. A further connection replaces an old one of the largest client. */
   readonly #unauthenticated: UnauthenticatedSlots;
-  readonly #handshakeTime: TimeBudget;
+  readonly #handshakeQueues: UnauthenticatedQueues;
 
   constructor(service: TcpConnectionsOptions) {
     this.#service = service;
-    this.#turns = new SharedTurns(service.clock);
+    this.#turns = new WorkQueue(service.clock, "normal");
     this.#unauthenticated = new UnauthenticatedSlots(unauthenticatedSlotsOf(service.descriptorsMax));
     this.#refusals = new RefusalLog(service.clock, service.logger, service.warnings);
-    this.#handshakeTime = new TimeBudget(service.clock, publicListenerCpuShare, this.#refusals);
+    this.#handshakeQueues = new UnauthenticatedQueues(service.clock, publicListenerCpuShare, this.#refusals);
   }
 
   accept(stream: ByteStream, secure?: Secure): void {
@@ -81,19 +82,24 @@ export class TcpConnections {
     let stream = accepted;
     try {
       if (accepted.account?.take(readerBytes) === false) throw new Error("too little memory is left for this client");
-      if (secure !== undefined)
-        stream = await this.#handshakeTime.spend(accepted.remote.host, handshakeCost, () => secure(accepted));
+      if (secure !== undefined) stream = await this.#handshake(accepted, secure);
       const reader: FrameReader = { stream, held: new Uint8Array(0) };
       for (;;) {
         const packet = await this.#unlessIdle(stream, readFrame(reader));
         if (packet === undefined || !(await this.#respondToBatch(packet, reader))) break;
-        if (reader.held.length > 0 && this.#turns.over) await this.#turns.next();
+        if (reader.held.length > 0 && this.#turns.over) await this.#turns.next(stream.remote.host);
       }
       await stream.closeWrite();
     } catch (error) {
       this.#service.logger.log("debug", "DNS connection ended", { error: messageOf(error), client: stream.remote.host });
     }
     stream.abort(new AgentError("closed", { message: "The DNS connection is over" }));
+  }
+
+  #handshake(accepted: ByteStream, secure: Secure): Promise<ByteStream> {
+    return this.#handshakeQueues.admit(accepted.remote.host, handshakeCost, (caller) =>
+      meteredHandshake(accepted, { caller, publicQueue: this.#turns }, secure),
+    );
   }
 
   /** Answers `first` and questions that arrived with it. False if the connection must end. */

@@ -8,10 +8,10 @@ import {
   type ReadOptions,
   readCacheKey,
   type ServiceHealthFeed,
-  type SharedTurns,
   type SubscriptionKey,
   serviceInstanceKey,
   stateReplacedReason,
+  type WorkQueue,
 } from "../../core/agent/internal.ts";
 import type { StoreApi } from "../../core/plugin/mod.ts";
 
@@ -21,7 +21,7 @@ import type { StoreApi } from "../../core/plugin/mod.ts";
 export async function fillFromRemote(
   feed: ServiceHealthFeed,
   subject: SubscriptionKey,
-  { store, options, turns }: { readonly store: StoreApi; readonly options: ReadOptions; readonly turns: SharedTurns },
+  { store, options, turns }: { readonly store: StoreApi; readonly options: ReadOptions; readonly turns: WorkQueue },
 ): Promise<void> {
   const query = healthQueryForSubscription(subject);
   const key = readCacheKey(query, options, ["subscription"]);

@@ -141,11 +141,14 @@ export function createApp(context: ApiContext, extensions: readonly Route[]): Ht
   return new HttpApp(context, [...routes, ...missingPluginRoutes(routes)]);
 }
 
+const renewalPaths = ["/v1/session/renew/", ...["pass", "warn", "fail", "update"].map((verb) => `/v1/agent/check/${verb}/`)];
+
 function limitsOf(agent: { readonly config: AgentConfig }): HttpServeOptions["limits"] {
   const { maxHeaderBytes } = agent.config.http;
   const { kvMaxValueSize, txnMaxReqLen } = agent.config.limits;
   return {
     headerBytesMax: (maxHeaderBytes > 0 ? maxHeaderBytes : headerBytesDefault) + headerBufferBytes,
+    renewalPaths,
     requestBytesMax: Math.max(kvMaxValueSize, txnMaxReqLen, maxHeaderBytes),
     connectionsPerClientMax: () => clientConnectionLimit(agent.config.limits.httpMaxConnsPerClient),
   };

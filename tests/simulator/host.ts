@@ -187,7 +187,7 @@ export class SimHost implements Machine {
       wall: () => Math.floor(wallOrigin + this.#world.now * rate + this.wallOffset),
       after: (delay, fire) => (delay === Infinity ? { cancel() {} } : this.#timer(delay / rate, fire)),
     };
-    return { ...clock, pauseAware: new PauseAwareClock(clock) };
+    return { ...clock, wrapped: clock, pauseAware: new PauseAwareClock(clock) };
   }
 
   #timer(delay: Millis, fire: () => void): Timer {

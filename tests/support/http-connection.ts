@@ -2,11 +2,10 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { HttpConnection, type SharedServerContext } from "../../adapters/node-api/http/connection/http-connection.ts";
-import { RequestQueue } from "../../adapters/node-api/http/connection/request-queue.ts";
+import { HttpQueues } from "../../adapters/node-api/http/connection/queues.ts";
 import { createClock } from "../../adapters/node-api/system/clock.ts";
 import { SocketIoBatcher } from "../../adapters/shared/batches.ts";
 import { unlimitedAccount } from "../../core/limits/connection-budget.ts";
-import { SharedTurns } from "../../core/limits/turns.ts";
 import { type Bytes, emptyBytes } from "../../core/values/bytes.ts";
 import { assert } from "./harness.ts";
 
@@ -39,8 +38,7 @@ export async function parseRequests(input: Bytes, pieceBytes = 65_536): Promise<
     failed: (error) => assert.fail(String(error)),
     headerBytesMax: bytesMax,
     now: () => 0,
-    turns: new SharedTurns(clock),
-    queue: new RequestQueue(clock),
+    queues: new HttpQueues(clock, { log: () => true }),
     batches: new SocketIoBatcher(clock),
   };
 

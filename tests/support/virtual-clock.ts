@@ -51,7 +51,7 @@ export class VirtualClock implements Clock {
       next.fire();
       await settle();
     }
-    this.#now = until;
+    this.#now = Math.max(this.#now, until);
     await settle();
   }
 
@@ -60,6 +60,15 @@ export class VirtualClock implements Clock {
     for (const timer of this.#timers) if (earliest === undefined || timer.at < earliest.at) earliest = timer;
     return earliest;
   }
+}
+
+/**
+ * A virtual clock with an event loop: `soon` runs after the timers that are due. Work takes time by
+ * calling `skip`, so a test can keep the thread busy.
+ */
+export function eventLoopClock(): VirtualClock & Required<Pick<Clock, "soon">> {
+  const clock = new VirtualClock();
+  return Object.assign(clock, { soon: (fire: () => void) => void clock.after(0, fire) });
 }
 
 /** Lets all promises settle that can. */

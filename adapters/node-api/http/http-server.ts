@@ -3,7 +3,6 @@ import { messageOf, unreachable } from "../../../core/errors/errors.ts";
 import type { ConnectionAccount } from "../../../core/limits/connection-budget.ts";
 import { FairSemaphore } from "../../../core/limits/fair-semaphore.ts";
 import { RefusalLog } from "../../../core/limits/refusal-log.ts";
-import { SharedTurns } from "../../../core/limits/turns.ts";
 import { unauthenticatedSlotsOf } from "../../../core/limits/unauthenticated.ts";
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
 import type { HttpServeOptions, HttpServer } from "../../../core/ports/http.ts";
@@ -24,7 +23,7 @@ import { type AdmittedClient, PerIpLimiter } from "./connection/clients.ts";
 import { Exchange } from "./connection/exchange.ts";
 import { callFetchHandler } from "./connection/fetch.ts";
 import { HttpConnection, type SharedServerContext, type TimeoutTarget } from "./connection/http-connection.ts";
-import { RequestQueue } from "./connection/request-queue.ts";
+import { HttpQueues } from "./connection/queues.ts";
 import { createHttp2 } from "./http2.ts";
 import { HttpsHandshakes } from "./https-handshake.ts";
 
@@ -95,8 +94,6 @@ export function createHttpServer(
 ): HttpServer {
   const refusals = new RefusalLog(clock, logger, warnings);
   const clients = new PerIpLimiter(admission, refusals);
-  const turns = new SharedTurns(clock);
-  const queue = new RequestQueue(clock);
   const http2 = createHttp2(clock);
   return {
     async serve(options) {
@@ -106,8 +103,6 @@ export function createHttpServer(
       const connections = new Connections(clock, options, logger, {
         admission,
         clients,
-        turns,
-        queue,
         http2,
         handshakes,
         rejections,
@@ -137,8 +132,6 @@ function addressOf(socket: Socket): Address {
 interface Resources {
   readonly admission: ConnectionAdmission;
   readonly clients: PerIpLimiter;
-  readonly turns: SharedTurns;
-  readonly queue: RequestQueue;
   readonly http2: Http2;
   readonly handshakes: HttpsHandshakes;
   readonly rejections: FairSemaphore;
@@ -150,8 +143,7 @@ class Connections implements SharedServerContext {
   readonly direct: SharedServerContext["direct"];
   readonly fetch: SharedServerContext["fetch"];
   readonly headerBytesMax: number;
-  readonly turns: SharedTurns;
-  readonly queue: RequestQueue;
+  readonly queues: HttpQueues;
   readonly batches: SocketIoBatcher;
   readonly #clock: Clock;
   readonly #options: HttpServeOptions;
@@ -178,8 +170,7 @@ class Connections implements SharedServerContext {
     this.#options = options;
     this.#logger = logger;
     this.#resources = resources;
-    this.turns = resources.turns;
-    this.queue = resources.queue;
+    this.queues = new HttpQueues(clock, resources.refusals, options.limits.renewalPaths);
     this.batches = new SocketIoBatcher(clock);
     this.#now = clock.monotonic();
     this.headerBytesMax = options.limits.headerBytesMax;

@@ -16,7 +16,7 @@ import {
   replaceCharge,
   unlimitedAccount,
 } from "../../../core/limits/connection-budget.ts";
-import { SharedTurns } from "../../../core/limits/turns.ts";
+import { WorkQueue } from "../../../core/limits/scheduler.ts";
 import { type Clock, pauseAwareClock } from "../../../core/ports/clock.ts";
 import type { Http2, Http2Client, Http2ServeOptions, Http2Session } from "../../../core/ports/http2.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
@@ -52,7 +52,7 @@ const reportTurnsMax = 4;
 const lingerTimeout: Millis = 1_000;
 
 export function createHttp2(clock: Clock): Http2 {
-  const turns = new SharedTurns(clock);
+  const turns = new WorkQueue(clock, "normal");
   return {
     serve: (connection, options) => new ServerSession(connection, options, clock, turns),
     connect: (connection) => new ClientSession(connection, clock, turns),
@@ -74,7 +74,7 @@ class ServerSession implements Http2Session {
   #knownRequests = 0;
   #isCounting = false;
 
-  constructor(connection: ByteStream, options: Http2ServeOptions, clock: Clock, turns: SharedTurns) {
+  constructor(connection: ByteStream, options: Http2ServeOptions, clock: Clock, turns: WorkQueue) {
     const { streamsMax, headerBytesMax } = options;
     const resets = resetRateLimitOf(streamsMax);
     const settings = {
@@ -180,7 +180,7 @@ class ClientSession implements Http2Client {
   readonly closed: Promise<Error | undefined>;
   readonly #link: Link<ClientHttp2Session>;
 
-  constructor(connection: ByteStream, clock: Clock, turns: SharedTurns) {
+  constructor(connection: ByteStream, clock: Clock, turns: WorkQueue) {
     this.#link = new Link(connection, { clock, turns }, (duplex) =>
       http2().connect("http://localhost", { createConnection: () => duplex, settings: { enablePush: false } }),
     );
@@ -207,7 +207,7 @@ class ClientSession implements Http2Client {
 
 interface Pacing {
   readonly clock: Clock;
-  readonly turns: SharedTurns;
+  readonly turns: WorkQueue;
   /** `meter` and `charge` are set only for server sessions. */
   readonly meter?: FrameFloodDetector;
   readonly charge?: (length: number) => void;

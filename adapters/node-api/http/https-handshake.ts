@@ -3,10 +3,11 @@ import type { ConnectionAccount } from "../../../core/limits/connection-budget.t
 import { descriptorsRemedy } from "../../../core/limits/descriptors.ts";
 import { meteredHandshake } from "../../../core/limits/metered-handshake.ts";
 import type { RefusalLog } from "../../../core/limits/refusal-log.ts";
+import { WorkQueue } from "../../../core/limits/scheduler.ts";
 import {
   handshakeCost,
   publicListenerCpuShare,
-  TimeBudget,
+  UnauthenticatedQueues,
   UnauthenticatedSlots,
   unauthenticatedCpuShare,
   unauthenticatedSlotsOf,
@@ -35,16 +36,19 @@ export class HttpsHandshakes {
    * Separate budgets for handshakes that request a client certificate and those that do not. A
    * reload may switch between them.
    */
-  readonly #time: Readonly<Record<"verified" | "public", TimeBudget>>;
+  readonly #queues: Readonly<Record<"verified" | "public", UnauthenticatedQueues>>;
+  /** For what a client sends after its handshake, until it has shown a token. */
+  readonly #inputQueue: WorkQueue;
   readonly #refusals: RefusalLog;
 
   constructor(clock: Clock, descriptorsMax: number, refusals: RefusalLog) {
     this.#clock = clock;
     this.#refusals = refusals;
+    this.#inputQueue = new WorkQueue(clock, "normal");
     this.#slots = new UnauthenticatedSlots(unauthenticatedSlotsOf(descriptorsMax));
-    this.#time = {
-      verified: new TimeBudget(clock, unauthenticatedCpuShare, refusals),
-      public: new TimeBudget(clock, publicListenerCpuShare, refusals),
+    this.#queues = {
+      verified: new UnauthenticatedQueues(clock, unauthenticatedCpuShare, refusals),
+      public: new UnauthenticatedQueues(clock, publicListenerCpuShare, refusals),
     };
   }
 
@@ -68,14 +72,12 @@ export class HttpsHandshakes {
         await stream.closeWrite();
         throw new Error("the client does not speak TLS");
       }
-      return await this.#time[options.verifyPeer ? "verified" : "public"].spend(host, handshakeCost, async (charge) => {
+      return await this.#queues[options.verifyPeer ? "verified" : "public"].admit(host, handshakeCost, async (caller) => {
         const runHandshake = (over: ByteStream) =>
           handshake(clock, over, "server", { protocols: protocolsOf(options), ...options });
-        const secured = await (options.verifyPeer || options.requestsPeerCertificate
-          ? meteredHandshake(stream, charge, runHandshake)
-          : runHandshake(stream));
+        const secured = await meteredHandshake(stream, { caller, publicQueue: this.#inputQueue }, runHandshake);
         if (options.verifyPeer) {
-          charge.refund();
+          caller.authenticate();
           account.verify();
         }
         return secured;

@@ -10,8 +10,8 @@ import type { AgentConfig } from "../../config/config.ts";
 import { AgentError } from "../../errors/errors.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
+import { WorkQueue } from "../../limits/scheduler.ts";
 import { finish, type Steps } from "../../limits/steps.ts";
-import { SerialQueue } from "../../limits/turns.ts";
 import {
   aclIdentityCharacterCost,
   pendingAclCompilationsMax,
@@ -34,8 +34,9 @@ export class CallerFactory {
   readonly #options: CallerFactoryOptions;
   readonly #compiled: LruCache<string, Authorizer>;
   readonly #compiling = new Map<string, Promise<Authorizer>>();
-  /** One compilation at a time, so that a policy of many tokens is parsed once. */
-  readonly #compileQueue: SerialQueue;
+  readonly #compileQueue: WorkQueue;
+  /** One compilation runs at a time, so that a policy of many tokens is parsed once. */
+  #lastCompilation: Promise<void> = Promise.resolve();
   /** Records are immutable, so a number stands for the rules of one, even across a restore. */
   readonly #serials = new WeakMap<PolicyRecord, number>();
   #serial = 0;
@@ -43,7 +44,7 @@ export class CallerFactory {
   constructor(options: CallerFactoryOptions) {
     this.#options = options;
     this.#compiled = new LruCache(compiledMax, { budget: options.cacheBudget, entryBytes: 4096, newEntriesMax: 256 });
-    this.#compileQueue = new SerialQueue(options.clock, pendingAclCompilationsMax);
+    this.#compileQueue = new WorkQueue(options.clock, "bulk");
   }
 
   /**
@@ -73,9 +74,7 @@ export class CallerFactory {
       throw new AgentError("permission-denied", { message });
     }
     const key = this.#keyOf(grants);
-    const compiling = this.#compiling.get(key) ?? this.#compileQueue.run(this.#compile(grants));
-    if (compiling === undefined)
-      throw new AgentError("rate-limited", { message: "Too many tokens wait for their rules to be compiled. Try again shortly" });
+    const compiling = this.#compiling.get(key) ?? this.#queueCompilation(grants);
     this.#compiling.set(key, compiling);
     try {
       return this.#remember(key, grants, await compiling);
@@ -91,6 +90,15 @@ export class CallerFactory {
       authorizer: finish(compileAuthorizer(this.#options.crypto, [], policy)),
       grants: undefined,
     };
+  }
+
+  #queueCompilation(grants: TokenWithRolesAndPolicies): Promise<Authorizer> {
+    if (this.#compiling.size >= pendingAclCompilationsMax)
+      throw new AgentError("rate-limited", { message: "Too many tokens wait for their rules to be compiled. Try again shortly" });
+    const compilation = this.#lastCompilation.then(() => this.#compileQueue.run(this.#compile(grants)));
+    const ignore = (): void => {};
+    this.#lastCompilation = compilation.then(ignore, ignore);
+    return compilation;
   }
 
   *#compile(grants: TokenWithRolesAndPolicies): Steps<Authorizer> {

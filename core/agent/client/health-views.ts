@@ -42,8 +42,8 @@ import {
 import { type AgentError, hasErrorCode, isServerOutageError } from "../../errors/errors.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
+import { WorkQueue } from "../../limits/scheduler.ts";
 import type { Steps } from "../../limits/steps.ts";
-import { SharedTurns } from "../../limits/turns.ts";
 import { cacheKeyLengthMax } from "../../limits/work-limits.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { type Random, randomBetween } from "../../ports/random.ts";
@@ -170,7 +170,7 @@ export class HealthViews {
   readonly #sharedResponses: SharedResponses;
   readonly #waiters: Waiters<Entry, WaitOptions, void>;
   readonly #indexes: CoalescedReads<ServiceIndexReply>;
-  readonly #turns: SharedTurns;
+  readonly #turns: WorkQueue;
   /**
    * Views are not evicted during an outage: they could not be fetched again, and any client could
    * force an eviction by filling the other caches.
@@ -198,7 +198,7 @@ export class HealthViews {
       },
     });
     this.#indexes = new CoalescedReads(clock);
-    this.#turns = new SharedTurns(clock);
+    this.#turns = new WorkQueue(clock, "normal");
     this.#waiters = new Waiters({
       clock,
       onDue: (waiter) => this.#waiters.resolve(waiter),
@@ -362,20 +362,12 @@ export class HealthViews {
   #make(request: HealthRequest, view: MaterializedView): Promise<CachedResult<object>> {
     const { key } = request;
     const steps = renderSteps(this.#sharedResponses.around(request), view.instances(), view.meta);
-    const make = (): Promise<CachedResult<object>> => this.#inTurns(steps);
+    const make = (): Promise<CachedResult<object>> => this.#turns.run(steps);
     const made = this.#pending.get(key)?.then(make, make) ?? make();
     const forget = (): void => void (this.#pending.get(key) === made && this.#pending.delete(key));
     this.#pending.set(key, made);
     made.then(forget, forget);
     return made;
-  }
-
-  async #inTurns<Result>(steps: Steps<Result>): Promise<Result> {
-    for (;;) {
-      if (this.#turns.over) await this.#turns.next();
-      const step = steps.next();
-      if (step.done === true) return step.value;
-    }
   }
 
   #start(subject: SubscriptionKey, token: string): Entry | undefined {

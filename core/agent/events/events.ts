@@ -19,9 +19,9 @@ import { Malformed } from "../../codec/msgpack.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { messageOf, rejected } from "../../errors/errors.ts";
 import { compileRegex, type LinearRegex } from "../../go/regexp.ts";
+import { WorkQueue } from "../../limits/scheduler.ts";
 import { userEventFilterBudget } from "../../limits/step-budget.ts";
 import type { Steps } from "../../limits/steps.ts";
-import { SerialQueue } from "../../limits/turns.ts";
 import { eventFilterLengthMax } from "../../limits/work-limits.ts";
 import { type Clock, type Crypto, type Logger, uuid } from "../../ports/mod.ts";
 import type { Bytes } from "../../values/bytes.ts";
@@ -53,12 +53,14 @@ export class Events implements EventsApi {
   readonly #options: EventsOptions;
   readonly #followers = new Set<() => void>();
   /** Filters for services take long where there are many, so they are applied in turns. */
-  readonly #receiveQueue: SerialQueue;
+  readonly #filterQueue: WorkQueue;
+  /** The filtering of each event, in the order of arrival. */
+  readonly #waiting: Steps<void>[] = [];
   #kept: readonly UserEvent[] = [];
 
   constructor(options: EventsOptions) {
     this.#options = options;
-    this.#receiveQueue = new SerialQueue(options.clock, waitingMax);
+    this.#filterQueue = new WorkQueue(options.clock, "bulk");
   }
 
   async fire(event: EventToFire, where: FireEventOptions = {}): Promise<UserEvent> {
@@ -81,8 +83,20 @@ export class Events implements EventsApi {
   /** Takes an event from gossip. `time` is its Lamport time. */
   receive(payload: Bytes, time: number): void {
     const event = this.#decode(payload, time);
-    if (event === undefined || this.#receiveQueue.add(this.#hear(event))) return;
-    this.#options.logger.log("warn", "dropping a user event: too many events are queued for filtering", { event: event.id });
+    if (event === undefined) return;
+    if (this.#waiting.length >= waitingMax) {
+      this.#options.logger.log("warn", "dropping a user event: too many events are queued for filtering", { event: event.id });
+      return;
+    }
+    this.#waiting.push(this.#hear(event));
+    if (this.#waiting.length === 1) void this.#filterWaiting();
+  }
+
+  async #filterWaiting(): Promise<void> {
+    for (let first = this.#waiting[0]; first !== undefined; first = this.#waiting[0]) {
+      if (this.#filterQueue.mustWait()) await this.#filterQueue.next();
+      if (first.next().done === true) this.#waiting.shift();
+    }
   }
 
   *#hear(event: UserEvent): Steps<void> {

@@ -15,6 +15,7 @@ import { pauseAwareClock } from "../../ports/clock.ts";
 import { type Logger, uuid } from "../../ports/mod.ts";
 import { withSourceAddress } from "../../ports/streams.ts";
 import type { RpcClient, RpcClientOptions } from "../../rpc/client.ts";
+import { backlogAwareClock } from "../../time/backlog-aware-clock.ts";
 import type { LogIndex } from "../../types/ids.ts";
 import { aclFromResolver } from "../acl/acl.ts";
 import { MeasuredResolver } from "../acl/measured-resolver.ts";
@@ -203,7 +204,7 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const holdTimeout = () => currentConfig().rpcHoldTimeout;
   const lag = new LagMonitor({ clock, raft, holdTimeout, probe: (cancel) => store.stillFresh(cancel) });
   lag.watch((error, isFirst) => queryCache.onBehind(error, isFirst));
-  const sessions = new SessionExpiry({ clock: pauseAwareClock(clock), logger, metrics, alarms, catalog, raft });
+  const sessions = new SessionExpiry({ clock: backlogAwareClock(clock), logger, metrics, alarms, catalog, raft });
   const requestLimiter = new RequestLimiter({
     clock,
     logger: logger.child("rpc-rate-limit"),

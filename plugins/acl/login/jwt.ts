@@ -48,12 +48,12 @@ export function jwtValidator(ports: LoginRuntime, config: JsonObject): AuthMetho
         await published?.refresh();
       });
     },
-    async verify(bearer, charge) {
+    async verify(bearer, caller) {
       const jwt = bearer.trim();
       if (jwt === "") throwRejected("missing jwt");
       if (jwt.split(".").length !== 3)
         throwRejected("error parsing token: square/go-jose: compact JWS format must have three parts");
-      const signedBy = (known: readonly PublicKey[]) => charge.measure(() => verifyJwt(jwt, known, allowed));
+      const signedBy = (known: readonly PublicKey[]) => caller.measure(() => verifyJwt(jwt, known, allowed));
       const payload =
         (await signedBy(published?.known() ?? pems)) ??
         (await signedBy((await published?.refresh()) ?? [])) ??

@@ -13,8 +13,8 @@
  */
 import {
   RefusalLog,
-  TimeBudget,
-  type TimeBudgetCharge,
+  type UnauthenticatedCaller,
+  UnauthenticatedQueues,
   type UnindexedAclRecord,
   unauthenticatedCpuShare,
 } from "../../../core/agent/internal.ts";
@@ -46,13 +46,17 @@ const verifyingCost: Millis = 10;
 /** All methods throw `rejected`, in Consul's words. */
 export class Authenticator {
   readonly #ports: LoginRuntime;
-  readonly #unauthenticatedTime: TimeBudget;
+  readonly #unauthenticatedQueues: UnauthenticatedQueues;
   /** By the immutable Config, so that fetched keys last until their method changes. */
   readonly #opened = new WeakMap<JsonObject, Opened>();
 
   constructor(ports: LoginRuntime & Pick<Runtime, "logger">) {
     this.#ports = ports;
-    this.#unauthenticatedTime = new TimeBudget(ports.clock, unauthenticatedCpuShare, new RefusalLog(ports.clock, ports.logger));
+    this.#unauthenticatedQueues = new UnauthenticatedQueues(
+      ports.clock,
+      unauthenticatedCpuShare,
+      new RefusalLog(ports.clock, ports.logger),
+    );
   }
 
   /** Checks the type and the Config. Fetches the keys if the Config names their address. */
@@ -74,19 +78,21 @@ export class Authenticator {
   ): Promise<Bindings> {
     if (bearer.length > bearerCharactersMax) throwRejected(`The bearer token is longer than ${bearerCharactersMax} characters`);
     const opened = this.#open(method);
-    const facts = await this.#unauthenticatedTime.spend(source, verifyingCost, (charge) => this.#verify(opened, bearer, charge));
+    const facts = await this.#unauthenticatedQueues.admit(source, verifyingCost, (caller) =>
+      this.#verify(opened, bearer, caller),
+    );
     const own = rules.filter(({ authMethod }) => authMethod.toLowerCase() === method.id.toLowerCase());
     return inTurns(this.#ports.clock, applyBindingRules(own, opened.validator, facts, datacenter));
   }
 
-  async #verify(opened: Opened, bearer: string, charge: TimeBudgetCharge): Promise<IdentityAttributes> {
+  async #verify(opened: Opened, bearer: string, caller: UnauthenticatedCaller): Promise<IdentityAttributes> {
     if (opened.pending >= pendingPerMethodMax) {
       throw new AgentError("rate-limited", { message: "Too many logins wait for this auth method. Try again shortly" });
     }
     opened.pending++;
     try {
-      const facts = await opened.validator.verify(bearer, charge).catch(hideCredentials);
-      charge.refund();
+      const facts = await opened.validator.verify(bearer, caller).catch(hideCredentials);
+      caller.authenticate();
       return facts;
     } finally {
       opened.pending--;

@@ -1,5 +1,5 @@
 /** The part of a login that depends on the type of the auth method. */
-import type { RecordShape, TimeBudgetCharge } from "../../../core/agent/internal.ts";
+import type { RecordShape, UnauthenticatedCaller } from "../../../core/agent/internal.ts";
 import { AgentError, type Runtime } from "../../../core/plugin/mod.ts";
 
 export type LoginRuntime = Pick<Runtime, "clock" | "httpClient">;
@@ -14,7 +14,7 @@ export interface AuthMethodValidator {
   readonly variables: readonly string[];
   /** Rejects if the keys or certificates of the Config cannot be used. */
   check(): Promise<void>;
-  verify(bearer: string, charge: Pick<TimeBudgetCharge, "measure">): Promise<IdentityAttributes>;
+  verify(bearer: string, caller: Pick<UnauthenticatedCaller, "measure">): Promise<IdentityAttributes>;
 }
 
 export function throwRejected(message: string): never {

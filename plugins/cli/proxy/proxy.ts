@@ -12,6 +12,8 @@
  */
 import { ConnectService } from "../../../core/connect/mesh/mesh.ts";
 import { messageOf } from "../../../core/errors/errors.ts";
+import { RefusalLog } from "../../../core/limits/refusal-log.ts";
+import { UnauthenticatedQueues, unauthenticatedCpuShare } from "../../../core/limits/unauthenticated.ts";
 import { formatAddress, type StreamListener, type Timer } from "../../../core/ports/mod.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
@@ -31,6 +33,7 @@ interface Open {
 export class MeshProxy {
   readonly #options: ProxyOptions;
   readonly #cancel: Cancel;
+  readonly #handshakes: UnauthenticatedQueues;
   /** By address. */
   readonly #open = new Map<string, Open>();
   #joined: { readonly mesh: ConnectService; readonly leave: () => void } | undefined;
@@ -40,6 +43,8 @@ export class MeshProxy {
   constructor(options: ProxyOptions, cancel: Cancel) {
     this.#options = options;
     this.#cancel = cancel;
+    const refusals = new RefusalLog(options.clock, options.logger);
+    this.#handshakes = new UnauthenticatedQueues(options.clock, unauthenticatedCpuShare, refusals);
   }
 
   /**
@@ -101,7 +106,7 @@ export class MeshProxy {
     const current = { listener: proxyListener };
     const closing = new CancelSource();
     const listener = await this.#options.streams.listen(proxyListener.at, (stream) => {
-      void relay({ ...this.#options, mesh, cancel: closing }, current.listener, stream);
+      void relay({ ...this.#options, mesh, handshakes: this.#handshakes, cancel: closing }, current.listener, stream);
     });
     this.#open.set(address, { current, listener, closing });
     this.#options.logger.log("info", "Starting listener", {

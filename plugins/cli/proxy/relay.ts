@@ -1,9 +1,13 @@
 /** One connection through the proxy, from its acceptance to its end. */
 import type { ConnectService, ConnectServiceOptions } from "../../../core/connect/mesh/mesh.ts";
 import { closedLocallyError, messageOf } from "../../../core/errors/errors.ts";
+import { meteredHandshake } from "../../../core/limits/metered-handshake.ts";
+import { handshakeCost, type UnauthenticatedQueues } from "../../../core/limits/unauthenticated.ts";
 import { type ByteStream, formatAddress, type Logger } from "../../../core/ports/mod.ts";
+import type { SecureStream } from "../../../core/ports/streams.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
+import type { Millis } from "../../../core/types/ids.ts";
 import type { ProxyListener } from "./plan.ts";
 
 export interface ProxyOptions extends ConnectServiceOptions {
@@ -12,17 +16,18 @@ export interface ProxyOptions extends ConnectServiceOptions {
 
 interface RelayOptions extends ProxyOptions {
   readonly mesh: ConnectService;
+  readonly handshakes: UnauthenticatedQueues;
   readonly cancel: Cancel;
 }
 
 /** Never rejects: it logs a failure, and closes both sides. */
 export async function relay(options: RelayOptions, listener: ProxyListener, accepted: ByteStream): Promise<void> {
-  const { mesh, streams, tls, logger, cancel } = options;
+  const { mesh, streams, logger, cancel } = options;
   try {
     if (listener.kind === "upstream")
       return await splice([accepted, await mesh.dial(await mesh.find(listener.to), listener.timeout, cancel)], cancel);
     // The sidecar's health check connects and leaves silently.
-    const secure = await tls.wrap(accepted, "server", mesh.tlsOptions(listener.handshakeTimeout)).catch(unlessSilent);
+    const secure = await handshake(options, accepted, listener.handshakeTimeout).catch(unlessSilent);
     if (secure === undefined) return;
     const { isAllowed, reason } = await mesh.authorize(secure.peer);
     if (!isAllowed) return logger.child("connect").log("error", "authz call denied", { service: mesh.service, reason });
@@ -35,6 +40,16 @@ export async function relay(options: RelayOptions, listener: ProxyListener, acce
   } finally {
     close(accepted);
   }
+}
+
+function handshake({ mesh, tls, handshakes }: RelayOptions, accepted: ByteStream, timeout: Millis): Promise<SecureStream> {
+  return handshakes.admit(accepted.remote.host, handshakeCost, async (caller) => {
+    const secure = await meteredHandshake(accepted, { caller }, (metered) =>
+      tls.wrap(metered, "server", mesh.tlsOptions(timeout)),
+    );
+    caller.authenticate();
+    return secure;
+  });
 }
 
 function unlessSilent(error: unknown): undefined {

@@ -27,9 +27,9 @@ import {
   type ReadOptions,
   RefusalLog,
   requireWritable,
-  TimeBudget,
-  type TimeBudgetCharge,
   trustDomainFor,
+  type UnauthenticatedCaller,
+  UnauthenticatedQueues,
   unauthenticatedCpuShare,
   validityForTtl,
   type WriteOptions,
@@ -55,14 +55,14 @@ interface CaOptions extends CaProviderOptions {
 export class Ca implements ServerCaApi {
   readonly #options: CaOptions;
   readonly #limit: SigningLimit;
-  readonly #unauthenticatedTime: TimeBudget;
+  readonly #unauthenticatedQueues: UnauthenticatedQueues;
 
   constructor(options: CaOptions) {
     this.#options = options;
     const { clock } = options.runtime;
     const refusals = new RefusalLog(clock, options.logger);
     this.#limit = new SigningLimit(clock, refusals);
-    this.#unauthenticatedTime = new TimeBudget(clock, unauthenticatedCpuShare, refusals);
+    this.#unauthenticatedQueues = new UnauthenticatedQueues(clock, unauthenticatedCpuShare, refusals);
   }
 
   async sign(request: string, where: WriteOptions = {}): Promise<IssuedCert> {
@@ -88,8 +88,8 @@ export class Ca implements ServerCaApi {
     const { provider, currentConfig, store, logger } = this.#options;
     const tools = provider.tools();
     if (!isPrimaryDatacenter(currentConfig())) throw csrError("not the primary datacenter");
-    return this.#withRequest(request, "secondary datacenters", async ({ publicKey, uris }, charge) => {
-      charge.refund();
+    return this.#withRequest(request, "secondary datacenters", async ({ publicKey, uris }, requester) => {
+      requester.authenticate();
       await store.fresh("default", cancel);
       const { root, key, configuration } = await provider.record();
       const own = authorityUri(trustDomainFor(root.clusterId));
@@ -128,7 +128,7 @@ export class Ca implements ServerCaApi {
       if (!mayHaveCertificate(await acl.resolve(token, cancel), holder))
         throw permissionDeniedError(caller.accessor, { resource: holder === "agent" ? "node" : "service", action: "write" });
     }
-    return this.#withRequest(request, caller.accessor, async ({ publicKey, ...names }, charge) => {
+    return this.#withRequest(request, caller.accessor, async ({ publicKey, ...names }, requester) => {
       const id = requestedSpiffeId(names, currentConfig());
       if (holder === "agent" && id.kind !== "agent")
         throw csrError(`SPIFFE ID in CSR must be that of a client agent: ${names.uris[0]}`);
@@ -140,7 +140,7 @@ export class Ca implements ServerCaApi {
           : ({ resource: "service", name: id.service, isIdentity: true } as const);
       acl.demand(await acl.resolve(token, cancel), { ...subject, action: "write" });
       // Without ACLs, a certificate of the server port is the credential, which `enroll` lacks.
-      if (caller.accessor === "" ? holder !== "agent" : caller.accessor !== anonymousToken.accessor) charge.refund();
+      if (caller.accessor === "" ? holder !== "agent" : caller.accessor !== anonymousToken.accessor) requester.authenticate();
 
       // The clients of a secondary datacenter must get in even if the primary one signs nothing.
       if (holder === "agent") await provider.create();
@@ -150,7 +150,7 @@ export class Ca implements ServerCaApi {
         throw csrError(`SPIFFE ID in CSR from a different trust domain: ${id.trustDomain}, we are ${trustDomain}`);
       const fields = { ...leafSubjectNames({ ...id, trustDomain }, names), ...(await leafValidity(tools, ca)) };
       const signer = { cert: ca.intermediate || ca.root.cert, key: ca.key };
-      const leaf = await charge.measure(() =>
+      const leaf = await requester.measure(() =>
         certificates.issue(signer, publicKey, { ...fields, usages: ["clientAuth", "serverAuth"] }),
       );
       const { serial, notBefore, notAfter, uris } = await certificates.describe(leaf);
@@ -170,7 +170,7 @@ export class Ca implements ServerCaApi {
   #withRequest<Result>(
     request: string,
     sender: string,
-    act: (read: Awaited<ReturnType<Certificates["readRequest"]>>, charge: TimeBudgetCharge) => Promise<Result>,
+    act: (read: Awaited<ReturnType<Certificates["readRequest"]>>, requester: UnauthenticatedCaller) => Promise<Result>,
   ): Promise<Result> {
     const { provider, catalog, currentConfig } = this.#options;
     // The copy of a snapshot has the key of the real cluster.
@@ -179,7 +179,9 @@ export class Ca implements ServerCaApi {
     const settings = parseCaSettings(catalog.ca?.configuration ?? defaultCaConfiguration);
     const read = () => provider.tools().certificates.readRequest(request);
     return this.#limit.run(sender, settings, () =>
-      this.#unauthenticatedTime.spend(sender, readingTimeMax, async (charge) => act(await charge.measure(read), charge)),
+      this.#unauthenticatedQueues.admit(sender, readingTimeMax, async (requester) =>
+        act(await requester.measure(read), requester),
+      ),
     );
   }
 

@@ -1,10 +1,11 @@
 /** The slots and the time that callers get before they have proved anything. */
 
 import { meteredHandshake } from "../../../core/limits/metered-handshake.ts";
-import { TimeBudget, UnauthenticatedSlots, unauthenticatedSlotsOf } from "../../../core/limits/unauthenticated.ts";
+import { WorkQueue } from "../../../core/limits/scheduler.ts";
+import { UnauthenticatedQueues, UnauthenticatedSlots, unauthenticatedSlotsOf } from "../../../core/limits/unauthenticated.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
+import { eventLoopClock, settle } from "../../support/virtual-clock.ts";
 
 describe("the slots of unauthenticated callers", () => {
   function evictedAfter(slotsMax: number, arrivals: string): string {
@@ -30,23 +31,23 @@ describe("the slots of unauthenticated callers", () => {
 
 describe("the time budget of unauthenticated callers", () => {
   function budget() {
-    const clock = new VirtualClock();
+    const clock = eventLoopClock();
     const logged: string[] = [];
-    const time = new TimeBudget(clock, 0.1, { log: (message) => logged.push(message) > 0 });
+    const time = new UnauthenticatedQueues(clock, 0.1, { log: (message) => logged.push(message) > 0 });
     const served: string[] = [];
     const call = (source: string, cost: number, isMember = false): Promise<unknown> =>
       time
-        .spend(source, 100, async (charge) => {
+        .admit(source, 100, async (caller) => {
           served.push(source);
-          await charge.measure(() => new Promise<void>((resolve) => (cost === 0 ? resolve() : void clock.after(cost, resolve))));
-          if (isMember) charge.refund();
+          await caller.measure(() => new Promise<void>((resolve) => (cost === 0 ? resolve() : void clock.after(cost, resolve))));
+          if (isMember) caller.authenticate();
         })
         .catch((error: Error) => error.message);
     return { clock, served, logged, call };
   }
 
   for (const cost of [5, 100])
-    it(`TimeBudget limits unauthenticated requests of ${cost} ms to their tenth of the time`, async () => {
+    it(`UnauthenticatedQueues limits unauthenticated requests of ${cost} ms to their tenth of the time`, async () => {
       const { clock, served, call } = budget();
       for (let caller = 0; caller < 8; caller++)
         void (async () => {
@@ -57,7 +58,7 @@ describe("the time budget of unauthenticated callers", () => {
       assert.ok(spent >= 2000 && spent <= 2300, `${spent} ms`);
     });
 
-  it("TimeBudget serves sources round-robin and rejects requests that waited too long", async () => {
+  it("UnauthenticatedQueues serves sources round-robin and rejects requests that waited too long", async () => {
     const { clock, served, logged, call } = budget();
     const flood = Array.from({ length: 50 }, () => call("x", 100));
     void call("new", 1);
@@ -67,9 +68,10 @@ describe("the time budget of unauthenticated callers", () => {
     assert.match(logged[0] ?? "", /share of the CPU time\. No setting raises this limit/);
   });
 
-  it("TimeBudget lets an authenticated source skip the queue until it fails to authenticate", async () => {
+  it("UnauthenticatedQueues lets an authenticated source skip the queue until it fails to authenticate", async () => {
     const { clock, served, call } = budget();
-    await call("member", 0, true);
+    void call("member", 0, true);
+    await clock.advance(0);
     for (let times = 0; times < 50; times++) void call("x", 100);
     await clock.advance(10);
     for (const isMember of [true, false, true]) {
@@ -80,41 +82,98 @@ describe("the time budget of unauthenticated callers", () => {
   });
 });
 
-describe("metered TLS handshakes", () => {
-  /** The peer sends as much as it can. Its handshake ends when `end` is called. */
-  function flood(time: TimeBudget, source: string) {
-    const peer = { bytes: 0, end: () => {} };
-    const stream = { read: async () => new Uint8Array(10_000) } as ByteStream;
-    const handshake = async (metered: ByteStream): Promise<void> => {
-      const readOn = async (): Promise<void> => {
-        while (peer.bytes < 100_000) {
-          const chunk = await metered.read();
-          peer.bytes += chunk?.length ?? 0;
+describe("metered TLS", () => {
+  function listener({ isPublic = false } = {}) {
+    const clock = eventLoopClock();
+    const logged = new Set<unknown>();
+    const queues = new UnauthenticatedQueues(clock, 0.2, { log: (_, { client }) => logged.add(client).size > 0 });
+    const publicQueue = isPublic ? new WorkQueue(clock, "normal") : undefined;
+
+    /** Each KiB of the peer's takes TLS 1 ms. The handshake ends after `handshakeBytes`. */
+    function connect(host: string, { chunkBytes = 65_536, chunks = 1000, handshakeBytes = 0, isMember = false } = {}) {
+      const peer = { bytes: 0, largestPiece: 0, hasFailed: false, account: { isVerified: false }, endHandshake: () => {} };
+      let chunksLeft = chunks;
+      const read = async () => (chunksLeft-- > 0 ? new Uint8Array(chunkBytes) : undefined);
+      const stream = { remote: { host }, account: peer.account, read } as ByteStream;
+      const fail = (): void => {
+        peer.hasFailed = true;
+      };
+      const decrypt = async (metered: ByteStream): Promise<void> => {
+        for (let piece = await metered.read(); piece !== undefined; piece = await metered.read()) {
+          clock.skip(piece.length / 1024);
+          peer.bytes += piece.length;
+          peer.largestPiece = Math.max(peer.largestPiece, piece.length);
+          if (peer.bytes >= handshakeBytes) peer.endHandshake();
         }
       };
-      readOn().catch(() => {});
-      await new Promise<void>((resolve) => (peer.end = resolve));
-    };
-    void time.spend(source, 2, (charge) => meteredHandshake(stream, charge, handshake)).catch(() => {});
-    return peer;
+      const handshake = (metered: ByteStream) =>
+        new Promise<void>((resolve) => {
+          peer.endHandshake = resolve;
+          decrypt(metered).catch(fail);
+        });
+      queues
+        .admit(host, 2, async (caller) => {
+          await meteredHandshake(stream, { caller, publicQueue }, handshake);
+          if (isMember) caller.authenticate();
+        })
+        .catch(fail);
+      return peer;
+    }
+    return { clock, logged, connect };
   }
 
   it("meteredHandshake reads at most 16 KiB during a TLS handshake and loses no later bytes", async () => {
-    const clock = new VirtualClock();
-    const peer = flood(new TimeBudget(clock, 0.2, { log: () => true }), "a");
+    const { clock, connect } = listener();
+    const peer = connect("a", { chunkBytes: 10_000, chunks: 10, handshakeBytes: Number.POSITIVE_INFINITY });
     await clock.advance(1000);
     assert.equal(peer.bytes, 16 * 1024);
-    peer.end();
-    await clock.advance(1);
+    peer.endHandshake();
+    await settle();
+    await clock.advance(1000);
     assert.equal(peer.bytes, 100_000);
   });
 
-  it("meteredHandshake throttles concurrent TLS handshakes by one shared time budget", async () => {
-    const clock = new VirtualClock();
-    const time = new TimeBudget(clock, 0.2, { log: () => true });
-    const peers = Array.from({ length: 100 }, (_, at) => flood(time, `x${at}`));
+  it("meteredHandshake throttles concurrent TLS handshakes to their share of the measured time", async () => {
+    const { clock, connect } = listener();
+    const peers = Array.from({ length: 100 }, (_, at) => connect(`x${at}`, { handshakeBytes: Number.POSITIVE_INFINITY }));
     await clock.advance(1000);
-    const bytes = peers.reduce((sum, peer) => sum + peer.bytes, 0);
-    assert.ok(bytes > 50_000 && bytes < 110_000, `${bytes} bytes`);
+    const time = peers.reduce((sum, peer) => sum + peer.bytes / 1024, 0);
+    assert.ok(time > 500 && time < 610, `${time} ms`);
+  });
+
+  for (const isPublic of [false, true])
+    it(`a ${isPublic ? "public" : "verifying"} TLS listener throttles a flood after the handshake, and logs its address`, async () => {
+      const { clock, logged, connect } = listener({ isPublic });
+      const peer = connect("10.0.0.9");
+      await clock.advance(10_000);
+      assert.ok(peer.bytes / 1024 > 2000 && peer.bytes / 1024 < 2600, `${peer.bytes / 1024} ms`);
+      assert.equal(peer.largestPiece, 4096);
+      assert.deepEqual([...logged], ["10.0.0.9"]);
+    });
+
+  it("a public TLS listener does not throttle the small requests of an anonymous client", async () => {
+    const { clock, logged, connect } = listener({ isPublic: true });
+    const peer = connect("a", { chunkBytes: 1024, chunks: 2000 });
+    await clock.advance(2000);
+    assert.deepEqual([peer.bytes, logged.size], [2000 * 1024, 0]);
+  });
+
+  it("a TLS listener stops metering a connection that has shown a certificate or a token", async () => {
+    const { clock, connect } = listener({ isPublic: true });
+    const withCertificate = connect("a", { chunks: 2, isMember: true });
+    const withToken = connect("b", { chunks: 10 });
+    await clock.advance(200);
+    assert.deepEqual([withCertificate.largestPiece, withToken.largestPiece], [65_536, 4096]);
+    withToken.account.isVerified = true;
+    await clock.advance(1000);
+    assert.equal(withToken.largestPiece, 65_536);
+  });
+
+  it("a TLS listener completes the handshakes of 1,000 new members at full speed if they come at once", async () => {
+    const { clock, connect } = listener();
+    const member = { chunkBytes: 1536, chunks: 2, handshakeBytes: 3072, isMember: true };
+    const peers = Array.from({ length: 1000 }, (_, at) => connect(`m${at}`, member));
+    await clock.advance(3100);
+    assert.equal(peers.filter(({ bytes, hasFailed }) => bytes === 3072 && !hasFailed).length, 1000);
   });
 });

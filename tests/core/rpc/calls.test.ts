@@ -17,7 +17,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { slowTest } from "../../support/repetitions.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
-import { VirtualClock } from "../../support/virtual-clock.ts";
+import { eventLoopClock, VirtualClock } from "../../support/virtual-clock.ts";
 import { bytesOf, vectors } from "../swim/support.ts";
 
 const at = { host: "127.0.0.1", port: 8300 };
@@ -47,6 +47,67 @@ async function serving(handlers: Record<string, RpcHandler>, options: Partial<Rp
   const client = new RpcClient({ streams: world.streams("127.0.0.9"), clock: world.clock });
   return { world, server, client, lines };
 }
+
+describe("an overloaded RPC server", () => {
+  /** One client has sent 100 calls that take 100 ms each, and the first has been handled. */
+  async function overloaded() {
+    const clock = eventLoopClock();
+    const handled: string[] = [];
+    const handle: RpcHandler = async (_args, { method }) => {
+      handled.push(method);
+      if (method === "Test.Slow") clock.skip(100);
+      return {};
+    };
+    const methods = ["Test.Slow", "Test.Quick", "Session.Renew", "Status.Ping"];
+    const { world, lines } = await serving(Object.fromEntries(methods.map((method) => [method, handle])), { clock });
+    async function connect(host: string) {
+      const connection = await world.settle(world.streams(host).connect(at, { timeout: 1000 }));
+      connection.write(Uint8Array.of(firstByte.multiplexV2));
+      const session = new YamuxSession(connection, { side: "client", clock: world.clock });
+      return (method: string): ByteStream => {
+        const stream = session.open();
+        stream.write(encodeRequest({ sequence: 1, method, args: {} }));
+        return stream;
+      };
+    }
+    async function run(time: number): Promise<void> {
+      await world.pass(10);
+      await clock.advance(time);
+      await world.pass(10);
+    }
+    const call = await connect("10.1.0.1");
+    const backlog = Array.from({ length: 100 }, () => call("Test.Slow"));
+    await run(1000);
+    return { handled, lines, backlog, connect, call, run };
+  }
+  const errorOf = async (stream: ByteStream) => (await readResponse(new ValueReader(stream)))?.error;
+
+  for (const method of ["Session.Renew", "Status.Ping"])
+    it(`an overloaded RPC server handles ${method} before the earlier calls of the same client`, async () => {
+      const { handled, call, run } = await overloaded();
+      await run(4000);
+      call(method);
+      await run(1000);
+      assert.ok(handled.includes(method) && handled.length < 70, `${handled.length} calls`);
+    });
+
+  it("an overloaded RPC server refuses only the client whose calls have waited for 4 s", async () => {
+    const { lines, connect, call, run } = await overloaded();
+    await run(4000);
+    const calls = [call("Test.Quick"), (await connect("10.1.0.2"))("Test.Quick")];
+    await run(10_000);
+    assert.deepEqual(await Promise.all(calls.map(errorOf)), [retryElsewhereMessage, ""]);
+    assert.match(lines.join(), /^warn: Refusing requests, because the agent is overloaded/);
+  });
+
+  it("an overloaded RPC server drops the waiting calls that their client has given up", async () => {
+    const { handled, lines, backlog, run } = await overloaded();
+    for (const stream of backlog) stream.abort(new Error("timeout"));
+    await run(10_000);
+    assert.ok(handled.length < 20, `${handled.length} calls`);
+    assert.deepEqual(lines, []);
+  });
+});
 
 describe("unauthenticated callers at the server port", () => {
   const ping = { "Status.Ping": async () => ({}) };

@@ -1,9 +1,11 @@
+import { WorkQueue } from "../../../core/limits/scheduler.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { type YamuxOptions, YamuxSession, type YamuxStream } from "../../../core/rpc/yamux.ts";
 import { type Bytes, concat, text, toHex, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { type MemoryStream, streamPair, VirtualWorld } from "../../support/virtual.ts";
+import { eventLoopClock } from "../../support/virtual-clock.ts";
 import { bytesOf, vectors } from "../swim/support.ts";
 
 const left = { host: "127.0.0.1", port: 1 };
@@ -55,6 +57,23 @@ function bare(side: "client" | "server", accept?: (stream: YamuxStream) => void)
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
 describe("yamux", () => {
+  for (const hasReplied of [true, false])
+    it(`yamux reads its backlog before it judges a peer that ${hasReplied ? "has" : "has not"} replied to a keep-alive`, async () => {
+      const clock = eventLoopClock();
+      const [near, far] = streamPair(left, right);
+      const turns = new WorkQueue(clock, "critical", { throttledUntil: () => 45_000 });
+      const session = new YamuxSession(far, { side: "server", clock, turns });
+      await clock.advance(30_000);
+      const ping = "000200010000000000000007";
+      const reply = "000200020000000000000001";
+      near.write(bytesOf(ping + (hasReplied ? reply : ping)));
+      await settled();
+      await clock.advance(14_000);
+      assert.equal(session.isOpen, true);
+      await clock.advance(6000);
+      assert.equal(session.isOpen, hasReplied);
+    });
+
   it("yamux accepts a stream opening recorded from Consul and acknowledges it with the same bytes as Consul", async () => {
     const [opening] = vectors(/108-rpc-yamux-open-c/);
     const accepted: YamuxStream[] = [];

@@ -1,7 +1,6 @@
 import { createClock } from "../../../adapters/node-api/system/clock.ts";
 import { Malformed } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
-import { SharedTurns } from "../../../core/limits/turns.ts";
 import type { Packet } from "../../../core/ports/datagrams.ts";
 import { type DriverPorts, GossipDriver } from "../../../core/swim/driver.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
@@ -59,20 +58,6 @@ describe("gossip under a flood", () => {
     });
     await assert.rejects(reading, { message: "no room" });
     assert.ok(pauses > 1 && charged < 1_000_000, `${charged} bytes with ${pauses} pauses`);
-  });
-
-  it("SharedTurns lets a source go on before the further work of another", async () => {
-    const turns = new SharedTurns(createClock());
-    const order: string[] = [];
-    await Promise.all(
-      ["a", "a", "a", "b"].map((source) =>
-        turns
-          .of(source)
-          .next()
-          .then(() => order.push(source)),
-      ),
-    );
-    assert.deepEqual(order, ["a", "b", "a", "a"]);
   });
 
   it("GossipDriver drops the packets of an address that has used up its time, until other work has run", async () => {

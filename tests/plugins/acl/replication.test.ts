@@ -194,9 +194,13 @@ describe("ACL replication", () => {
       now += 100;
       return now;
     };
-    function soon(fire: () => void): void {
+    const iteration: (() => void)[] = [];
+    function runIteration(): void {
       turns++;
-      queueMicrotask(fire);
+      for (const fire of iteration.splice(0)) fire();
+    }
+    function soon(fire: () => void): void {
+      if (iteration.push(fire) === 1) queueMicrotask(runIteration);
     }
     Object.assign(clock, { soon });
     await change();

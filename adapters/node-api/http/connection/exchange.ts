@@ -18,6 +18,7 @@ import { type ParseFailure, parseFailure, readHead } from "./grammar.ts";
 import { headerIn, type RequestHead } from "./head.ts";
 import {
   internalErrorResponse,
+  overloadedResponse,
   parseFailureOf,
   plainTextHeaders,
   type SharedServerContext,
@@ -44,6 +45,7 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
   /** The body while it is arriving. */
   #body: RequestBody | undefined;
   #whenWanted: (() => void) | undefined;
+  #target = "";
   #isResponding = false;
   #isWriting = false;
   #isRefused = false;
@@ -74,8 +76,8 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
   }
 
   turn(): Promise<void> | undefined {
-    const { queue } = this.#owner;
-    return queue.mustWait() ? queue.wait(this.#client.address.host, this.#stream.cancel) : undefined;
+    const { queues } = this.#owner;
+    return queues.mustWait() ? queues.next(this.#client, this.#target, this.#stream.cancel) : undefined;
   }
 
   /** Resolves when the handler has finished, and its response is sent or the client is gone. */
@@ -83,6 +85,12 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
     const { account } = this.#client;
     const head = headOf(this.#stream.headers, this.#owner.headerBytesMax);
     if ("reason" in head) return this.#refuse(head);
+    if (this.#owner.queues.refuses(this.#client, head.target)) {
+      this.#isRefused = true;
+      return this.#send(overloadedResponse, head.method === "HEAD");
+    }
+
+    this.#target = head.target;
     const request = new IncomingRequest(head, this.#client, this.#bodyOf(head));
     this.#stream.cancel.addEventListener("abort", () => request.clientGone());
     try {
@@ -180,7 +188,7 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
         if (piece === undefined) return;
         if (account.hold(piece)) await this.#written(stream.write(piece)).finally(() => account.release(piece));
         else this.destroy();
-        if (this.#owner.turns.over) await this.#owner.turns.next(this.#client.address.host);
+        if (this.#owner.queues.over) await this.#owner.queues.next(this.#client);
       }
     } finally {
       if (stream.cancel.aborted) await body.cancel();

@@ -1,7 +1,6 @@
 import type { Socket } from "node:net";
 import { AgentError } from "../../../../core/errors/errors.ts";
 import { bufferOverheadBytes, pausedSocketBytes } from "../../../../core/limits/connection-budget.ts";
-import type { SharedTurns } from "../../../../core/limits/turns.ts";
 import { cancelledResponse, type DirectRequest, type DirectResponse } from "../../../../core/ports/http.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import type { Millis } from "../../../../core/types/ids.ts";
@@ -13,8 +12,8 @@ import type { BodyStreamReader, FetchResponse } from "./fetch.ts";
 import { type ParseFailure, parseFailure, readHead } from "./grammar.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
 import { headCopies, type RequestHead } from "./head.ts";
+import type { HttpQueues } from "./queues.ts";
 import { clientGoneError, IncomingRequest } from "./request.ts";
-import type { RequestQueue } from "./request-queue.ts";
 import { continueLine, encodeChunk, encodeChunkedHead, encodeRejection, encodeResponse, lastChunk } from "./response.ts";
 
 /**
@@ -28,7 +27,7 @@ const sentAheadBytesMax = 65_536;
 const lingerBytesMax = 1_048_576;
 /**
  * A longer request joins no batch. Handlers work in microtasks, after the whole batch has begun, so
- * the request queue cannot hold back any of its members, however long their bodies take.
+ * the scheduler cannot hold back any of its members, however long their bodies take.
  */
 const batchedBytesMax = 1024;
 /** A response up to this size is never refused. It is charged only if the socket is full. */
@@ -37,6 +36,8 @@ const smallBodyBytesMax = 16_384;
  * The most bytes written at once, because Bun and TLS copy them even if the client does not read.
  */
 const pieceBytesMax = 65_536;
+/** This holds a method and the longest of `renewalPaths`. */
+const peekedBytesMax = 40;
 
 export const tooMuchUnread: ParseFailure = parseFailure(429, "this client has not read its earlier responses");
 
@@ -51,8 +52,7 @@ export interface SharedServerContext {
   /** Reports an error that `direct` or `fetch` threw, which they should not do. */
   failed(error: unknown): void;
   now(): Millis;
-  readonly turns: SharedTurns;
-  readonly queue: RequestQueue;
+  readonly queues: HttpQueues;
   readonly batches: SocketIoBatcher;
 }
 
@@ -264,16 +264,19 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
 
   /** Reads and answers all requests that have arrived. */
   #advance(hasTurn = false): void {
-    if (!hasTurn && this.#isIdle() && this.#unread.length > 0) {
-      this.#queued = this.turn();
-      if (this.#queued !== undefined) void this.#advanceLater(this.#queued);
+    const { queues } = this.#owner;
+    const mustWait = !hasTurn && this.#isIdle() && this.#unread.length > 0 && queues.mustWait();
+    const isRefused = mustWait && queues.refuses(this.#client, peekTarget(this.#unread));
+    if (mustWait && !isRefused) {
+      this.#queued = this.#nextTurn(peekTarget(this.#unread));
+      void this.#advanceLater(this.#queued);
     }
     while (this.#isIdle() && this.#unread.length > 0) {
       const head = this.#readHead();
       if (head === "incomplete") break;
       if ("reason" in head) this.#refuse(head);
-      else this.#dispatch(head);
-      this.#giveWay();
+      else this.#dispatch(head, isRefused ? overloadedResponse : undefined);
+      this.#giveWay(isRefused);
     }
     // If the client has closed its side, a partial request can never be completed.
     if (this.#ended && this.#isIdle()) this.#end();
@@ -281,9 +284,9 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   }
 
   /** Yields to other connections if the turn is over and this client has sent more requests. */
-  #giveWay(): void {
-    if (this.#isIdle() && this.#unread.length > 0 && this.#owner.turns.over)
-      void this.#advanceLater(this.#owner.turns.next(this.#client.address.host));
+  #giveWay(isTurnOver = false): void {
+    if (!this.#isIdle() || this.#unread.length === 0) return;
+    if (isTurnOver || this.#owner.queues.over) void this.#advanceLater(this.#nextTurn(peekTarget(this.#unread)));
   }
 
   async #advanceLater(turn: Promise<void>): Promise<void> {
@@ -293,18 +296,19 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     } catch {
       return; // The connection is closed.
     }
-    const hasTurn = turn === this.#queued;
     this.#queued = undefined;
     this.#waitsForTurn = false;
-    this.#advance(hasTurn);
+    this.#advance(true);
   }
 
   turn(): Promise<void> | undefined {
-    const { queue } = this.#owner;
-    if (!queue.mustWait()) return undefined;
+    return this.#owner.queues.mustWait() ? this.#nextTurn(this.#request?.target ?? "") : undefined;
+  }
+
+  #nextTurn(target: string): Promise<void> {
     if (this.#closed) return Promise.reject(clientGoneError);
     this.#cancelWait ??= new CancelSource();
-    return queue.wait(this.#client.address.host, this.#cancelWait);
+    return this.#owner.queues.next(this.#client, target, this.#cancelWait);
   }
 
   #isIdle(): boolean {
@@ -318,7 +322,8 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     return head;
   }
 
-  #dispatch(head: RequestHead): void {
+  /** With `refusal`, the handler is not called. */
+  #dispatch(head: RequestHead, refusal: DirectResponse | undefined): void {
     let body: Bytes | RequestBody;
     try {
       body = this.#bodyOf(head);
@@ -331,7 +336,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
     this.#requestBytes = headCopies * head.length + (body instanceof Uint8Array ? body.buffer.byteLength : 0);
     if (this.#ended) request.clientGone();
     try {
-      const response = serverWideResponse(head) ?? this.#owner.direct(request);
+      const response = refusal ?? serverWideResponse(head) ?? this.#owner.direct(request);
       if (response === undefined) void this.#respondByFetch(request, this.#owner.fetch(request));
       else if (response instanceof Promise || response.stream !== undefined) void this.#respondLater(request, response);
       else this.#respond(request, response);
@@ -439,7 +444,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
       const part = piece.subarray(at, at + pieceBytesMax);
       at += part.length;
       if (!this.#socket.write(request.isOld ? part : encodeChunk(part))) await this.#drained();
-      if (this.#owner.turns.over) await this.#owner.turns.next(this.#client.address.host);
+      if (this.#owner.queues.over) await this.#owner.queues.next(this.#client);
     } while (at < piece.length && this.#request === request);
   }
 
@@ -590,7 +595,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
   readonly #onEnd = (): void => {
     if (this.#batchStep === "waiting" || this.#queued !== undefined) {
       // The request arrived before the close, so it must not start out as cancelled.
-      (this.#queued ?? this.#owner.turns.next(this.#client.address.host)).then(this.#onEnd, ignoreClosed);
+      (this.#queued ?? this.#owner.queues.next(this.#client)).then(this.#onEnd, ignoreClosed);
       return;
     }
     this.#ended = true;
@@ -601,7 +606,7 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
 
   /** Cancels in turns, because a client that exits may close thousands of connections at once. */
   async #cancelInTurn(request: IncomingRequest): Promise<void> {
-    await this.#owner.turns.next(this.#client.address.host);
+    await this.#owner.queues.next(this.#client);
     if (this.#request === request) request.clientGone();
   }
 
@@ -639,6 +644,12 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
 /** A wait in the queue of requests fails only if the connection is closed. */
 function ignoreClosed(): void {}
 
+/** Returns the beginning of the next request's target, which is enough to choose its queue. */
+function peekTarget(unread: Bytes): string {
+  const line = String.fromCharCode(...unread.subarray(0, peekedBytesMax));
+  return line.slice(line.indexOf(" ") + 1);
+}
+
 function reset(socket: Socket): void {
   try {
     socket.resetAndDestroy();
@@ -665,6 +676,11 @@ const notAProxy: DirectResponse = {
   status: 404,
   headers: [...plainTextHeaders, "X-Content-Type-Options", "nosniff"],
   body: utf8("404 page not found\n"),
+};
+export const overloadedResponse: DirectResponse = {
+  status: 429,
+  headers: [...plainTextHeaders, "Retry-After", "1"],
+  body: utf8("The agent is overloaded, and earlier requests from this address are still waiting. Try again later"),
 };
 export const internalErrorResponse: DirectResponse = {
   status: 500,

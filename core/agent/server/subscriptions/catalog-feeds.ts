@@ -10,7 +10,7 @@ import { connectDestinationName, type ServiceRecord } from "../../../catalog/mod
 import { caseInsensitiveKey } from "../../../catalog/tables/table.ts";
 import type { Subscription, Unwatch } from "../../../catalog/tables/watch.ts";
 import { healthQueryForSubscription, type SubscriptionKey } from "../../../endpoints/subscribe.ts";
-import type { SharedTurns } from "../../../limits/turns.ts";
+import type { WorkQueue } from "../../../limits/scheduler.ts";
 import type { LogIndex } from "../../../types/ids.ts";
 import { deepEqual } from "../../../values/same.ts";
 import { type ServiceHealthFeed, serviceInstanceKey, stateReplacedReason } from "./feed.ts";
@@ -20,11 +20,11 @@ type InstanceRef = Pick<ServiceRecord, "node" | "id"> & { readonly touchedAt?: L
 
 export class CatalogFeeds {
   readonly #catalog: Catalog;
-  readonly #turns: SharedTurns;
+  readonly #turns: WorkQueue;
   /** The sources, keyed by the route of the instances that they show. */
   readonly #sources = new Map<string, Set<Source>>();
 
-  constructor(catalog: Catalog, turns: SharedTurns) {
+  constructor(catalog: Catalog, turns: WorkQueue) {
     this.#catalog = catalog;
     this.#turns = turns;
   }
@@ -101,7 +101,7 @@ class Source {
   reading: Promise<void> | undefined;
   readonly #feed: ServiceHealthFeed;
   readonly #catalog: Catalog;
-  readonly #turns: SharedTurns;
+  readonly #turns: WorkQueue;
   /** Only a restore touches this topic. */
   readonly #state: ReturnType<Catalog["watches"]["follow"]>;
   readonly #touched = new Map<string, InstanceRef>();
@@ -109,7 +109,7 @@ class Source {
   #listed: InstanceRef[] = [];
   #index: LogIndex = 0;
 
-  constructor(feed: ServiceHealthFeed, catalog: Catalog, turns: SharedTurns) {
+  constructor(feed: ServiceHealthFeed, catalog: Catalog, turns: WorkQueue) {
     this.#feed = feed;
     this.#catalog = catalog;
     this.#turns = turns;

@@ -1,7 +1,7 @@
 /** Sends one client the events of a feed, as fast as it reads them. */
 import type { CloseReason } from "../../../endpoints/subscribe.ts";
 import { unlessCancelled } from "../../../errors/cancellation.ts";
-import type { SharedTurns } from "../../../limits/turns.ts";
+import type { WorkQueue } from "../../../limits/scheduler.ts";
 import { CancelSource } from "../../../time/cancel-source.ts";
 import type { Cancel } from "../../../types/cancel.ts";
 import type { LogIndex } from "../../../types/ids.ts";
@@ -47,7 +47,7 @@ export interface ProgressSinceSnapshot {
 }
 
 interface SubscriberOptions {
-  readonly turns: SharedTurns;
+  readonly turns: WorkQueue;
   readonly sees: (change: InstanceChange) => boolean;
 }
 

@@ -11,7 +11,7 @@ import type { AclApi } from "../../../api/acl.ts";
 import type { Catalog } from "../../../catalog/catalog.ts";
 import { caseInsensitiveKey } from "../../../catalog/tables/table.ts";
 import type { CloseReason, SubscriptionKey } from "../../../endpoints/subscribe.ts";
-import { SharedTurns } from "../../../limits/turns.ts";
+import { WorkQueue } from "../../../limits/scheduler.ts";
 import type { ServerContext } from "../../../plugin/rpc.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { CatalogFeeds } from "./catalog-feeds.ts";
@@ -29,13 +29,13 @@ export interface SubscriptionsOptions {
 /** The subscriptions of one protocol. */
 export class Subscriptions {
   readonly #options: SubscriptionsOptions;
-  readonly #turns: SharedTurns;
+  readonly #turns: WorkQueue;
   readonly #catalogFeeds: CatalogFeeds;
   readonly #feeds = new Map<string, ServiceHealthFeed>();
 
   constructor(options: SubscriptionsOptions) {
     this.#options = options;
-    this.#turns = new SharedTurns(options.clock);
+    this.#turns = new WorkQueue(options.clock, "normal");
     this.#catalogFeeds = new CatalogFeeds(options.catalog, this.#turns);
   }
 
@@ -64,7 +64,7 @@ export class Subscriptions {
     {
       origin,
       fill,
-    }: { readonly origin: readonly string[]; readonly fill: (feed: ServiceHealthFeed, turns: SharedTurns) => Promise<void> },
+    }: { readonly origin: readonly string[]; readonly fill: (feed: ServiceHealthFeed, turns: WorkQueue) => Promise<void> },
     writer: EventWriter,
   ): Promise<CloseReason> {
     const turns = this.#turns;

@@ -2,11 +2,10 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { HttpConnection, type SharedServerContext } from "../../../../adapters/node-api/http/connection/http-connection.ts";
-import { RequestQueue } from "../../../../adapters/node-api/http/connection/request-queue.ts";
+import { HttpQueues } from "../../../../adapters/node-api/http/connection/queues.ts";
 import { createClock } from "../../../../adapters/node-api/system/clock.ts";
 import { SocketIoBatcher } from "../../../../adapters/shared/batches.ts";
 import { unlimitedAccount } from "../../../../core/limits/connection-budget.ts";
-import { SharedTurns } from "../../../../core/limits/turns.ts";
 import { turnMax } from "../../../../core/limits/work-limits.ts";
 import { utf8 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -37,8 +36,7 @@ function busyServer(clock = { ...createClock(), monotonic: () => 0 }) {
     failed: (error) => assert.fail(String(error)),
     headerBytesMax: 1024,
     now: () => 0,
-    turns: new SharedTurns(clock),
-    queue: new RequestQueue({ ...clock, monotonic: () => 0 }),
+    queues: new HttpQueues(clock, { log: () => true }),
     batches: new SocketIoBatcher(clock),
   };
   const arrive = (requests: string) => {

@@ -78,16 +78,19 @@ class World {
     return state;
   }
 
-  /** Gives turns until no work is left. Returns how many there were. */
+  /** Runs the event loop until no work is left. Returns the number of iterations. */
   async finish(between: () => void = () => {}): Promise<number> {
     let turns = 0;
     for (;;) {
       await settle();
-      const turn = this.turns.shift();
-      if (turn === undefined) return turns;
+      const iteration = this.turns.splice(0);
+      if (iteration.length === 0) return turns;
       between();
       turns++;
-      turn();
+      for (const callback of iteration) {
+        callback();
+        await settle();
+      }
     }
   }
 }
@@ -197,13 +200,13 @@ describe("QueryCache with large results", () => {
     const world = new World();
     const watchers = [400, 600].map((wait) => world.begin({ minIndex: rows, wait: wait * second }));
     // The server is so slow that the pause would last longer than the first watcher waits.
-    const turns = await world.finish(() => void world.clock.advance(2 * second));
-    assert.ok(2 * turns > 200 && 2 * turns < 390, `${turns} turns`);
+    const turns = await world.finish(() => void world.clock.advance(25 * second));
+    assert.ok(25 * turns > 200 && 25 * turns < 390, `${turns} turns`);
     world.set("k/new");
     await world.clock.advance(second);
     await world.finish();
     assert.deepEqual(watchers, [{}, {}]);
-    await world.clock.advance((400 - 2 * turns) * second);
+    await world.clock.advance((400 - 25 * turns) * second);
     await world.finish();
     for (const read of watchers) assert.deepEqual(read, { keys: rows + 1, index: rows + 1 });
   });

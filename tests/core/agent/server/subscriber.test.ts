@@ -5,7 +5,7 @@ import {
   Subscriber,
 } from "../../../../core/agent/server/subscriptions/subscriber.ts";
 import type { CheckServiceNode } from "../../../../core/catalog/model/records.ts";
-import type { SharedTurns } from "../../../../core/limits/turns.ts";
+import type { WorkQueue } from "../../../../core/limits/scheduler.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
@@ -28,7 +28,7 @@ describe("Subscriber", () => {
       async next() {
         checks = 0;
       },
-    } as SharedTurns;
+    } as WorkQueue;
     const sees = ({ node }: { node: string }) => {
       checksMax = Math.max(checksMax, ++checks);
       return node !== "hidden";

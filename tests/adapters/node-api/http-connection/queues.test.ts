@@ -3,16 +3,16 @@ import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { Exchange } from "../../../../adapters/node-api/http/connection/exchange.ts";
 import { HttpConnection, type SharedServerContext } from "../../../../adapters/node-api/http/connection/http-connection.ts";
-import { RequestQueue } from "../../../../adapters/node-api/http/connection/request-queue.ts";
+import { HttpQueues } from "../../../../adapters/node-api/http/connection/queues.ts";
 import { createClock } from "../../../../adapters/node-api/system/clock.ts";
 import { SocketIoBatcher } from "../../../../adapters/shared/batches.ts";
 import { unlimitedAccount } from "../../../../core/limits/connection-budget.ts";
-import { SharedTurns } from "../../../../core/limits/turns.ts";
 import type { Http2ServerStream } from "../../../../core/ports/http2.ts";
 import { CancelSource } from "../../../../core/time/cancel-source.ts";
 import { emptyBytes } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
+const anonymousHost = "10.0.0.9";
 const bodyBytesMax = 2000;
 const iteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const get = (target: string): string => `GET ${target} HTTP/1.1\r\nHost: x\r\n\r\n`;
@@ -22,40 +22,54 @@ function server() {
   let now = 0;
   const clock = { ...createClock(), monotonic: () => now };
   const handled: string[] = [];
+  const statuses: number[] = [];
+  const logged: unknown[] = [];
   const connections: HttpConnection[] = [];
   const owner: SharedServerContext = {
     async direct(request) {
       if (request.method === "PUT") await request.body(bodyBytesMax);
       handled.push(request.cancel.aborted ? `cancelled ${request.target}` : request.target);
-      if (request.target === "/slow") now += 100;
+      if (request.target.endsWith("/slow")) now += 100;
       return { status: 200, headers: [], body: emptyBytes };
     },
     fetch: () => assert.fail("nothing streams"),
     failed: (error) => assert.fail(String(error)),
     headerBytesMax: 1024,
     now: () => 0,
-    turns: new SharedTurns(clock),
-    queue: new RequestQueue(clock),
+    queues: new HttpQueues(clock, { log: (_, { client }) => logged.push(client) > 0 }, ["/renew/"]),
     batches: new SocketIoBatcher(clock),
   };
-  const clientAt = (host: string) => ({ address: { host, port: 1 }, account: unlimitedAccount, left() {} });
+  const clientAt = (host: string) => ({
+    address: { host, port: 1 },
+    account: { ...unlimitedAccount, isVerified: host !== anonymousHost },
+    left() {},
+  });
   return {
     handled,
     connections,
+    statuses,
+    logged,
     /** Uses up the time of this iteration of the event loop. */
-    overload(): void {
-      owner.queue.mustWait();
-      now += 100;
+    overload(time = 100): void {
+      owner.queues.mustWait();
+      now += time;
     },
     connect(host: string, sent: string): Duplex {
-      const socket = new Duplex({ read() {}, write: (_response, _encoding, done) => done() });
+      const socket = new Duplex({
+        read() {},
+        write(response, _encoding, done) {
+          statuses.push(Number(String(response).split(" ")[1]));
+          done();
+        },
+      });
       connections.push(new HttpConnection(owner, socket as Socket, clientAt(host)));
       socket.emit("data", Buffer.from(sent));
       return socket;
     },
     openStream(host: string, target: string): void {
       const headers = [":method", "GET", ":path", target, ":authority", "x"];
-      const stream = { headers, hasBody: false, cancel: new CancelSource(), respond() {}, async end() {} };
+      const respond = ([, status]: readonly string[]) => statuses.push(Number(status));
+      const stream = { headers, hasBody: false, cancel: new CancelSource(), respond, write: () => true, async end() {} };
       void new Exchange(owner, stream as unknown as Http2ServerStream, clientAt(host)).run();
     },
     async handle(count: number): Promise<void> {
@@ -75,6 +89,39 @@ describe("a server with more requests than it can handle", () => {
       await handle(8);
       assert.deepEqual(handled.slice(0, 5), ["/slow", "/fast", "/fast", "/fast", "/slow"]);
     });
+
+  for (const protocol of ["HTTP/1.1", "HTTP/2"]) {
+    it(`the ${protocol} server refuses an address whose requests have waited for 4 s, but not its renewals`, async () => {
+      const { handled, statuses, logged, overload, connect, openStream, handle } = server();
+      const send = protocol === "HTTP/2" ? openStream : (host: string, target: string) => connect(host, get(target));
+      overload();
+      for (let count = 0; count < 5; count++) send("10.0.0.1", "/slow");
+      await handle(1);
+      overload(4000);
+      send("10.0.0.1", "/refused");
+      send("10.0.0.1", "/renew/a");
+      send("10.0.0.2", "/other");
+      await handle(7);
+      assert.deepEqual(
+        handled.filter((target) => target !== "/slow"),
+        ["/renew/a", "/other"],
+      );
+      assert.equal(handled.at(-1), "/slow");
+      assert.deepEqual([statuses.filter((status) => status === 429), logged], [[429], ["10.0.0.1"]]);
+    });
+
+    it(`the ${protocol} server gives renewals a larger share only on connections that have shown a credential`, async () => {
+      async function renewalsAmongEight(host: string): Promise<number> {
+        const { handled, overload, connect, openStream, handle } = server();
+        const send = protocol === "HTTP/2" ? openStream : (from: string, target: string) => connect(from, get(target));
+        overload();
+        for (let count = 0; count < 8; count++) for (const target of ["/slow", "/renew/slow"]) send(host, target);
+        await handle(16);
+        return handled.slice(0, 8).filter((target) => target === "/renew/slow").length;
+      }
+      assert.deepEqual([await renewalsAmongEight("10.0.0.1"), await renewalsAmongEight(anonymousHost)], [6, 4]);
+    });
+  }
 
   it("the HTTP server lets other work run between expensive bodies that end together", async () => {
     const { handled, overload, connect, handle } = server();
