@@ -1,5 +1,5 @@
 // Installs the tools that few people need, each on its first use and apart from node_modules.
-import { copyFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync, readFileSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import { withLock } from "./lock.mjs";
 import { findProgram, root, run } from "./process.mjs";
@@ -20,7 +20,8 @@ export async function installTool(name) {
     // Older releases of npm do not read `allowScripts`.
     const { allowScripts = {} } = JSON.parse(readFileSync(join(pinned, "package.json"), "utf8"));
     const scripts = Object.values(allowScripts).includes(true) ? [] : ["--ignore-scripts"];
-    run("npm", ["ci", ...scripts, "--no-audit", "--no-fund", "--prefix", home], { cwd: home });
+    // npm takes a prefix behind a symbolic link for a linked package, and rejects the lock file.
+    run("npm", ["ci", ...scripts, "--no-audit", "--no-fund", "--prefix", realpathSync(home)], { cwd: home });
     copyFileSync(lock, stamp);
     return home;
   });
