@@ -4,19 +4,31 @@
  * chain, or thousands of KeyUpdate messages. So the raw bytes reach TLS in small pieces, and each
  * piece waits for a turn of the scheduler, which measures it.
  */
+import { AgentError } from "../errors/errors.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import { CancelSource } from "../time/cancel-source.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Bytes } from "../values/bytes.ts";
 import type { WorkQueue } from "./scheduler.ts";
-import type { UnauthenticatedCaller } from "./unauthenticated.ts";
+import type { AdmissionRequest, UnauthenticatedCaller } from "./unauthenticated.ts";
 
+/** The minimum charge for a handshake. It also covers accepting and closing the connection. */
+const handshakeCost: Millis = 2;
 /** This holds a ClientHello and eight certificates with RSA keys of 4,096 bits. */
 const handshakeBytesMax = 16 * 1024;
 /** So many bytes of KeyUpdate messages take a few milliseconds. */
 const pieceBytesMax = 4096;
 /** How much time the input of a public listener's client may take before it counts as a flood. */
 const burstTimeMax: Millis = 100;
+
+const connectionClosed = new AgentError("connection-closed", { message: "EOF" });
+
+/** Returns the request to admit a connection's handshake. It ends if the connection closes. */
+export function handshakeOf({ remote, account }: ByteStream): AdmissionRequest {
+  const cancel = new CancelSource();
+  account?.onClose(() => cancel.abort(connectionClosed));
+  return { source: remote.host, estimate: handshakeCost, cancel };
+}
 
 export interface MeteringOptions {
   readonly caller: UnauthenticatedCaller;

@@ -22,7 +22,7 @@ import { turnMax } from "./work-limits.ts";
 
 /**
  * - `critical`: what keeps the cluster together, such as keep-alives and session renewals.
- * - `normal`: the requests of connected callers.
+ * - `normal`: the requests of connected callers, and the routines that they depend on.
  * - `bulk`: long work and new callers, such as large lists, push/pull and TLS handshakes.
  */
 export type Priority = "critical" | "normal" | "bulk";
@@ -119,6 +119,11 @@ export class WorkQueue {
     });
   }
 
+  /** Calls `work` in a turn of this queue. */
+  schedule(work: () => void): void {
+    void this.next().then(work);
+  }
+
   /** Runs `steps` in turns of this queue, and returns their result. */
   async run<Result>(steps: Steps<Result>): Promise<Result> {
     for (;;) {
@@ -145,11 +150,11 @@ export class WorkQueue {
   }
 }
 
-/** Returns the queue for all long work that has none of its own. */
-export function bulkQueueOf(clock: Clock): WorkQueue {
-  const scheduler = schedulerOf(clock);
-  scheduler.bulkQueue ??= new WorkQueue(clock, "bulk");
-  return scheduler.bulkQueue;
+/** Returns the queue for all work of a priority that has no queue of its own. */
+export function sharedQueueOf(clock: Clock, priority: Priority): WorkQueue {
+  const { sharedQueues } = schedulerOf(clock);
+  sharedQueues[priority] ??= new WorkQueue(clock, priority);
+  return sharedQueues[priority];
 }
 
 /**
@@ -208,7 +213,7 @@ interface TimeSlice {
 }
 
 class Scheduler {
-  bulkQueue: WorkQueue | undefined;
+  readonly sharedQueues: Partial<Record<Priority, WorkQueue>> = {};
   readonly #clock: Clock;
   /** The queues that have tasks, or had some during the current time slice. */
   readonly #active = new Set<Queue>();
@@ -238,9 +243,11 @@ class Scheduler {
   }
 
   mustWait(queue: Queue): boolean {
-    const wouldOvertake = queue.tasks.size > 0 && queue !== this.#running?.queue;
+    const current = this.#running?.queue;
+    const wouldOvertake = queue.tasks.size > 0 && queue !== current;
     if (wouldOvertake) return true;
-    if (this.#running !== undefined) return this.isTurnOver;
+    // A call that was read in a critical turn must not run with that priority.
+    if (current !== undefined) return this.isTurnOver || weights[current.priority] > weights[queue.priority];
 
     const now = this.#clock.monotonic();
     if (this.#busySince !== undefined) return now - this.#busySince >= busyMax;

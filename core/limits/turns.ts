@@ -13,17 +13,19 @@
 import type { Clock } from "../ports/clock.ts";
 import type { Millis } from "../types/ids.ts";
 import type { Bytes } from "../values/bytes.ts";
-import { bulkQueueOf } from "./scheduler.ts";
+import { type Priority, sharedQueueOf } from "./scheduler.ts";
 import type { Steps } from "./steps.ts";
 import { turnMax } from "./work-limits.ts";
 
 export class Turns {
   readonly #clock: Clock;
+  readonly #priority: Priority;
   #end: Millis;
 
-  /** The first turn begins now. */
-  constructor(clock: Clock) {
+  /** The first turn begins now. `priority` is that of the further turns. */
+  constructor(clock: Clock, priority: Priority = "bulk") {
     this.#clock = clock;
+    this.#priority = priority;
     this.#end = clock.monotonic() + turnMax;
   }
 
@@ -34,7 +36,7 @@ export class Turns {
 
   /** Waits until the scheduler grants the next turn. */
   async next(): Promise<void> {
-    await bulkQueueOf(this.#clock).next();
+    await sharedQueueOf(this.#clock, this.#priority).next();
     this.#end = this.#clock.monotonic() + turnMax;
   }
 }

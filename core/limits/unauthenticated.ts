@@ -22,8 +22,6 @@ import { queueDelayMax, queueTimeoutError, turnCostMax, WorkQueue, type WorkQueu
 export const unauthenticatedCpuShare = 0.2;
 /** The share at a listener that requires no certificate, where every client is unauthenticated. */
 export const publicListenerCpuShare = 0.4;
-/** The minimum charge for a TLS handshake. It also covers accepting and closing the connection. */
-export const handshakeCost: Millis = 2;
 
 /** An unused budget accumulates for this long. */
 const savedFor: Millis = 2000;
@@ -97,6 +95,14 @@ export class UnauthenticatedSlots {
   }
 }
 
+export interface AdmissionRequest {
+  readonly source: string;
+  /** The time that is charged at once. It bounds how many callers are served at the same time. */
+  readonly estimate: Millis;
+  /** Aborted when the caller has gone. */
+  readonly cancel?: Cancel;
+}
+
 /** One connection or request of a caller that has shown no credential yet. */
 export interface UnauthenticatedCaller {
   readonly isAuthenticated: boolean;
@@ -137,15 +143,9 @@ export class UnauthenticatedQueues {
     this.#knownQueues = createCallerQueues(clock, {});
   }
 
-  /**
-   * Runs `work` in a turn of `source`. `estimate` is charged at once, so it bounds how many callers
-   * are served at the same time. Rejects with `rate-limited` if the work cannot begin in time.
-   */
-  async admit<Result>(
-    source: string,
-    estimate: Millis,
-    work: (caller: UnauthenticatedCaller) => Promise<Result>,
-  ): Promise<Result> {
+  /** Runs `work` in a turn. Rejects like {@link UnauthenticatedCaller.nextTurn}. */
+  async admit<Result>(request: AdmissionRequest, work: (caller: UnauthenticatedCaller) => Promise<Result>): Promise<Result> {
+    const { source, estimate } = request;
     let isAuthenticated = false;
     let hasEnded = false;
     let turnTime: Millis = 0;
@@ -190,7 +190,7 @@ export class UnauthenticatedQueues {
       },
     };
 
-    await nextTurn("new");
+    await nextTurn("new", request.cancel);
     try {
       return await work(caller);
     } finally {

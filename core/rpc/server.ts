@@ -16,12 +16,11 @@ import { AgentError, hasErrorCode, messageOf, rejected } from "../errors/errors.
 import { type ConnectionAccount, replaceCharge, unlimitedAccount } from "../limits/connection-budget.ts";
 import { descriptorsRemedy } from "../limits/descriptors.ts";
 import { FairSemaphore } from "../limits/fair-semaphore.ts";
-import { meteredHandshake } from "../limits/metered-handshake.ts";
+import { handshakeOf, meteredHandshake } from "../limits/metered-handshake.ts";
 import { RefusalLog } from "../limits/refusal-log.ts";
 import { logOverload, retryElsewhereMessage } from "../limits/request-limit-errors.ts";
-import { WorkQueue } from "../limits/scheduler.ts";
+import { sharedQueueOf, WorkQueue } from "../limits/scheduler.ts";
 import {
-  handshakeCost,
   type UnauthenticatedCaller,
   UnauthenticatedQueues,
   UnauthenticatedSlots,
@@ -129,8 +128,11 @@ const streamBytes = 8 * 1024;
 const unverifiedRequestBytesMax = 32 * 1024;
 const unverifiedTimeMax: Millis = 30_000;
 
-/** A session ends, or a client agent leaves this server, if these calls wait for too long. */
-const criticalMethods: ReadonlySet<string> = new Set(["Session.Renew", "Status.Ping"]);
+/**
+ * If these calls wait for too long, a session ends or this server counts as unhealthy. A client
+ * agent reads a session before it renews it.
+ */
+const criticalMethods: ReadonlySet<string> = new Set(["Session.Get", "Session.Renew", "Status.Ping", "Status.RaftStats"]);
 
 /** A caller without a certificate, and the few methods that it may call. */
 interface UnverifiedAccess {
@@ -163,7 +165,7 @@ class Server implements RpcServer {
   constructor(options: RpcServerOptions) {
     this.#options = options;
     const { metrics = noMetrics, limits } = options;
-    this.#criticalQueue = new WorkQueue(options.clock, "critical");
+    this.#criticalQueue = sharedQueueOf(options.clock, "critical");
     this.#callQueue = new WorkQueue(options.clock, "normal");
     this.#largeArgumentsQueue = new WorkQueue(options.clock, "bulk");
     this.#refusals = new RefusalLog(options.clock, options.logger, options.warnings);
@@ -252,7 +254,7 @@ class Server implements RpcServer {
 
   /** Like {@link #admit}, after a handshake. Only a handshake that leads nowhere costs budget. */
   #admitSecure(stream: ByteStream, rest: ByteStream): Promise<Opening | undefined> {
-    return this.#unauthenticatedQueues.admit(stream.remote.host, handshakeCost, async (caller) => {
+    return this.#unauthenticatedQueues.admit(handshakeOf(stream), async (caller) => {
       const secure = await meteredHandshake(rest, { caller }, (metered) => this.#secure(stream, metered, "rpc"));
       const admitted = secure && this.#admit(stream, await this.#firstByte(secure), secure.peer);
       if (admitted !== undefined) caller.authenticate();
@@ -304,7 +306,7 @@ class Server implements RpcServer {
 
   async #serveUnverified(plain: ByteStream, rest: ByteStream): Promise<void> {
     const { clock, handlers, unverifiedMethods = [] } = this.#options;
-    const { caller, stream } = await this.#unauthenticatedQueues.admit(plain.remote.host, handshakeCost, async (caller) => ({
+    const { caller, stream } = await this.#unauthenticatedQueues.admit(handshakeOf(plain), async (caller) => ({
       caller,
       stream: await meteredHandshake(rest, { caller }, (metered) => this.#secure(plain, metered, "unverified")),
     }));

@@ -19,7 +19,7 @@
 import { Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
 import { AgentError, assert } from "../errors/errors.ts";
-import { WorkQueue } from "../limits/scheduler.ts";
+import { sharedQueueOf, type WorkQueue } from "../limits/scheduler.ts";
 import { type Clock, pauseAwareClock, type Timer } from "../ports/clock.ts";
 import type { Address } from "../ports/net.ts";
 import type { ByteStream } from "../ports/streams.ts";
@@ -49,6 +49,8 @@ const sessionBytesMax = 8 * 1024 * 1024;
 /** The memory of a buffered frame besides its content, which may be a single byte. */
 const frameOverheadBytes = 256;
 const controlBytesMax = 64 * 1024;
+/** So many bytes of frames are handled at once while the thread is not busy. */
+const unscheduledBytesMax = 2048;
 const keepAliveInterval: Millis = 30_000;
 /** The session ends if a ping stays unanswered, or a write stays blocked, for this long. */
 const writeTimeout: Millis = 10_000;
@@ -56,7 +58,7 @@ const writeTimeout: Millis = 10_000;
 export interface YamuxOptions {
   readonly side: "client" | "server";
   readonly clock: Clock;
-  /** The queue in which frames wait while the thread is busy. Default: one of its own. */
+  /** The queue in which frames wait while the thread is busy. Default: the critical one. */
   readonly turns?: WorkQueue;
   /** Called when the other side opens a stream. If undefined, all such streams are refused. */
   readonly accept?: (stream: YamuxStream) => void;
@@ -81,7 +83,7 @@ export class YamuxSession {
   readonly #closed = new CancelSource();
   #nextId: number;
   #goneAway = false;
-  #isWaitingForTurn = false;
+  #isPaused = false;
   #pingValue = 0;
   #pingDeadline: Timer | undefined;
   #keepAlive: Timer | undefined;
@@ -96,7 +98,7 @@ export class YamuxSession {
     this.#dependencies = dependencies;
     this.#options = options;
     this.#reader = new ValueReader(dependencies);
-    this.#turns = options.turns ?? new WorkQueue(options.clock, "critical");
+    this.#turns = options.turns ?? sharedQueueOf(options.clock, "critical");
     this.#nextId = options.side === "client" ? 1 : 2;
     this.#armKeepAlive();
     void this.#run();
@@ -152,6 +154,7 @@ export class YamuxSession {
 
   async #run(): Promise<void> {
     const reader = this.#reader;
+    const { host } = this.#dependencies.remote;
     try {
       // Most frames arrive in one piece, and then need no promise besides that of the read.
       while (!this.#closed.aborted && (reader.hasMore || (await reader.fill(1)))) {
@@ -165,9 +168,9 @@ export class YamuxSession {
           const length = head.type === frameType.data ? head.length : 0;
           this.#streamFrame(head, stream, reader.arrived >= length ? reader.take(length) : await this.#content(length));
         } else this.#sessionFrame(head);
-        if (this.#bufferedBytes > sessionBytesMax) await new Promise<void>((resolve) => this.#whenConsumed(resolve));
+        if (this.#bufferedBytes > sessionBytesMax) await this.#pauseUntil(new Promise((resolve) => this.#whenConsumed(resolve)));
         if (this.#controlBytes > controlBytesMax) await this.#blocked;
-        if (this.#reader.hasMore && this.#turns.over) await this.#nextTurn();
+        if (reader.hasMore && this.#mustWait()) await this.#pauseUntil(this.#turns.next(host, { cancel: this.#closed }));
       }
       this.close(new AgentError("connection-closed", { message: "EOF" }));
     } catch (error) {
@@ -176,10 +179,16 @@ export class YamuxSession {
     }
   }
 
-  async #nextTurn(): Promise<void> {
-    this.#isWaitingForTurn = true;
-    await this.#turns.next(this.#dependencies.remote.host, { cancel: this.#closed });
-    this.#isWaitingForTurn = false;
+  /** The calls in these frames begin in microtasks, so only a few may start outside of a turn. */
+  #mustWait(): boolean {
+    return this.#reader.arrived > unscheduledBytesMax ? this.#turns.over : this.#turns.mustWait();
+  }
+
+  /** Stops reading because this agent is behind, and not because of anything that the peer does. */
+  async #pauseUntil(ready: Promise<void>): Promise<void> {
+    this.#isPaused = true;
+    await ready;
+    this.#isPaused = false;
   }
 
   /** Waits for the rest of a frame. */
@@ -317,7 +326,7 @@ export class YamuxSession {
   #armPingDeadline(): void {
     this.#pingDeadline = pauseAwareClock(this.#options.clock).after(writeTimeout, () => {
       // The reply may be among the frames that this agent has not had time to read.
-      if (this.#isWaitingForTurn) this.#armPingDeadline();
+      if (this.#isPaused) this.#armPingDeadline();
       else this.close(new AgentError("timeout", { message: "keepalive timeout" }));
     });
   }

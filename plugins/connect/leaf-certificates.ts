@@ -147,7 +147,7 @@ export class LeafCertificates {
       throw new AgentError("rate-limited", { message: "Too many certificates are being signed already. Try again later" });
     try {
       const made = this.#made.then(async () => {
-        await new Turns(clock).next();
+        await new Turns(clock, "normal").next();
         const keys = await certificates.createKeys();
         return { key: keys.privateKey, request: await certificates.createRequest(keys, leafSubjectNames(id)) };
       });

@@ -9,11 +9,10 @@ import { encodeFrames, type FrameReader, readFrame, takeFrame } from "../../core
 import { headerBytes } from "../../core/dns/packets.ts";
 import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import { descriptorsRemedy } from "../../core/limits/descriptors.ts";
-import { meteredHandshake } from "../../core/limits/metered-handshake.ts";
+import { handshakeOf, meteredHandshake } from "../../core/limits/metered-handshake.ts";
 import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import { WorkQueue } from "../../core/limits/scheduler.ts";
 import {
-  handshakeCost,
   publicListenerCpuShare,
   UnauthenticatedQueues,
   UnauthenticatedSlots,
@@ -97,7 +96,7 @@ export class TcpConnections {
   }
 
   #handshake(accepted: ByteStream, secure: Secure): Promise<ByteStream> {
-    return this.#handshakeQueues.admit(accepted.remote.host, handshakeCost, (caller) =>
+    return this.#handshakeQueues.admit(handshakeOf(accepted), (caller) =>
       meteredHandshake(accepted, { caller, publicQueue: this.#turns }, secure),
     );
   }

@@ -17,7 +17,7 @@ import {
   unlimitedAccount,
 } from "../../../core/limits/connection-budget.ts";
 import { WorkQueue } from "../../../core/limits/scheduler.ts";
-import { type Clock, pauseAwareClock } from "../../../core/ports/clock.ts";
+import { type Clock, pauseAwareClock, runSoon } from "../../../core/ports/clock.ts";
 import type { Http2, Http2Client, Http2ServeOptions, Http2Session } from "../../../core/ports/http2.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
@@ -310,11 +310,12 @@ class Link<Session extends NodeSession> {
           at += length;
           // Wait for the peer to read, so that acknowledgements of its pings cannot pile up.
           await this.#drained;
-          // A runtime may defer the work for these frames until the current turn ends.
-          if (at < bytes.length || turns.over) await turns.next(host);
+          // A runtime may defer the work for these frames until the next iteration of its loop.
+          if (at < bytes.length) await this.#nextIteration();
+          if (turns.over) await turns.next(host);
         }
       // The session gets a turn for the last bytes.
-      await turns.next();
+      await this.#nextIteration();
     } catch {
       // A broken connection ends the session like a closed one.
     }
@@ -325,6 +326,10 @@ class Link<Session extends NodeSession> {
     this.#duplex.destroy();
     this.#connection.abort(closed());
     return this.#error;
+  }
+
+  #nextIteration(): Promise<void> {
+    return new Promise((resolve) => runSoon(this.#pacing.clock, resolve));
   }
 
   /** Waits until the session has consumed its input. Closes a session that has stalled. */
@@ -352,8 +357,8 @@ class Link<Session extends NodeSession> {
     if (this.#isClosing) return;
     this.#isClosing = true;
     this.#whenWanted?.();
-    const { clock, turns } = this.#pacing;
-    await turns.next();
+    const { clock } = this.#pacing;
+    await this.#nextIteration();
     const finished = this.#connection.closeWrite().then(() => this.closed);
     await withTimeout(clock, lingerTimeout, finished).catch(() => this.#connection.abort(closed()));
   }

@@ -1,11 +1,10 @@
 import type { Socket } from "node:net";
 import type { ConnectionAccount } from "../../../core/limits/connection-budget.ts";
 import { descriptorsRemedy } from "../../../core/limits/descriptors.ts";
-import { meteredHandshake } from "../../../core/limits/metered-handshake.ts";
+import { handshakeOf, meteredHandshake } from "../../../core/limits/metered-handshake.ts";
 import type { RefusalLog } from "../../../core/limits/refusal-log.ts";
 import { WorkQueue } from "../../../core/limits/scheduler.ts";
 import {
-  handshakeCost,
   publicListenerCpuShare,
   UnauthenticatedQueues,
   UnauthenticatedSlots,
@@ -72,7 +71,7 @@ export class HttpsHandshakes {
         await stream.closeWrite();
         throw new Error("the client does not speak TLS");
       }
-      return await this.#queues[options.verifyPeer ? "verified" : "public"].admit(host, handshakeCost, async (caller) => {
+      return await this.#queues[options.verifyPeer ? "verified" : "public"].admit(handshakeOf(stream), async (caller) => {
         const runHandshake = (over: ByteStream) =>
           handshake(clock, over, "server", { protocols: protocolsOf(options), ...options });
         const secured = await meteredHandshake(stream, { caller, publicQueue: this.#inputQueue }, runHandshake);

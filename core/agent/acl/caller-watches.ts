@@ -3,8 +3,8 @@
  * token share one check and one timer.
  */
 import type { Caller } from "../../acl/acl.ts";
+import { sharedQueueOf } from "../../limits/scheduler.ts";
 import type { Steps } from "../../limits/steps.ts";
-import { inTurns } from "../../limits/turns.ts";
 import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
 import type { Millis } from "../../types/ids.ts";
 
@@ -62,7 +62,7 @@ export class PermissionWatches {
     this.#isDue = true;
     if (this.#isChecking || this.#watched.size === 0) return;
     this.#isChecking = true;
-    runSoon(clock, () => void inTurns(clock, this.#checkAll()));
+    runSoon(clock, () => void sharedQueueOf(clock, "normal").run(this.#checkAll()));
   }
 
   *#checkAll(): Steps<void> {

@@ -155,7 +155,7 @@ export class Reconciliation {
     const members = this.#options.members.members("lan");
     const overtaken = new Set<string>();
     this.#overtaken.add(overtaken);
-    const turns = new Turns(clock);
+    const turns = new Turns(clock, "normal");
     for (const member of members) {
       if (turns.over) await turns.next();
       if (!this.#leading) break;

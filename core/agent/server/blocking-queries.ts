@@ -25,7 +25,8 @@ import { type AgentError, shuttingDown } from "../../errors/errors.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
 import type { RefusalLog } from "../../limits/refusal-log.ts";
-import { type Clock, runSoon } from "../../ports/clock.ts";
+import { sharedQueueOf } from "../../limits/scheduler.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { Random } from "../../ports/random.ts";
 import type { WatchMemory } from "../../time/transfer.ts";
 import { type Waiter, Waiters, type WaitOptions, withJitter } from "../../time/waiters.ts";
@@ -189,7 +190,7 @@ export class QueryCache {
         if (isStale(entry)) this.#onDue(entry, Number.POSITIVE_INFINITY);
         else this.#reject(entry, error);
       }
-      if (entries.length > 0) runSoon(this.#options.clock, endSome);
+      if (entries.length > 0) sharedQueueOf(this.#options.clock, "normal").schedule(endSome);
     };
     endSome();
   }
@@ -362,7 +363,8 @@ export class QueryCache {
 
   #resolve(woken: readonly Reader[], cached: CachedResult<object> | Promise<never>): void {
     for (const { resolve } of woken.slice(0, wokenAtOnceMax)) resolve(cached);
-    if (woken.length > wokenAtOnceMax) runSoon(this.#options.clock, () => this.#resolve(woken.slice(wokenAtOnceMax), cached));
+    if (woken.length > wokenAtOnceMax)
+      sharedQueueOf(this.#options.clock, "normal").schedule(() => this.#resolve(woken.slice(wokenAtOnceMax), cached));
   }
 
   /** Returns the encoded response, and creates it if there is none. */

@@ -20,10 +20,11 @@ import type { Subscription } from "../../catalog/tables/watch.ts";
 import { cancelledError } from "../../errors/cancellation.ts";
 import { AgentError, shuttingDown } from "../../errors/errors.ts";
 import type { RefusalLog } from "../../limits/refusal-log.ts";
+import { sharedQueueOf } from "../../limits/scheduler.ts";
 import type { Steps } from "../../limits/steps.ts";
 import { inTurns, Turns } from "../../limits/turns.ts";
 import { turnMax } from "../../limits/work-limits.ts";
-import { type Clock, runSoon, type Timer } from "../../ports/clock.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
 import { delayedCancel } from "../../time/delayed-cancel.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
@@ -228,7 +229,7 @@ export class LargeReadQueue {
   #respond(waiters: readonly Waiter[], made: RenderedResult): void {
     for (const { resolve } of waiters.slice(0, responsesPerBatchMax)) resolve(made);
     if (waiters.length > responsesPerBatchMax)
-      runSoon(this.#options.clock, () => this.#respond(waiters.slice(responsesPerBatchMax), made));
+      sharedQueueOf(this.#options.clock, "normal").schedule(() => this.#respond(waiters.slice(responsesPerBatchMax), made));
   }
 
   #fail(job: Job, error: unknown): void {

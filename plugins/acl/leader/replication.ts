@@ -126,7 +126,7 @@ class AclCopy implements ReplicationRound<CopiedTable> {
     const { store, clock } = this.#options;
     const theirs = await this.#primary.read<ListKind>(lists[table], this.#readOptions);
     const ours = await store.read<ListKind>(lists[table], { consistency: "stale" });
-    const turns = new Turns(clock);
+    const turns = new Turns(clock, "normal");
     const unmatched = new Map<string, Copied>();
     for (const record of ours.result) {
       unmatched.set(record.id, record);

@@ -78,7 +78,7 @@ export class Authenticator {
   ): Promise<Bindings> {
     if (bearer.length > bearerCharactersMax) throwRejected(`The bearer token is longer than ${bearerCharactersMax} characters`);
     const opened = this.#open(method);
-    const facts = await this.#unauthenticatedQueues.admit(source, verifyingCost, (caller) =>
+    const facts = await this.#unauthenticatedQueues.admit({ source, estimate: verifyingCost }, (caller) =>
       this.#verify(opened, bearer, caller),
     );
     const own = rules.filter(({ authMethod }) => authMethod.toLowerCase() === method.id.toLowerCase());

@@ -1,8 +1,8 @@
 /** One connection through the proxy, from its acceptance to its end. */
 import type { ConnectService, ConnectServiceOptions } from "../../../core/connect/mesh/mesh.ts";
 import { closedLocallyError, messageOf } from "../../../core/errors/errors.ts";
-import { meteredHandshake } from "../../../core/limits/metered-handshake.ts";
-import { handshakeCost, type UnauthenticatedQueues } from "../../../core/limits/unauthenticated.ts";
+import { handshakeOf, meteredHandshake } from "../../../core/limits/metered-handshake.ts";
+import type { UnauthenticatedQueues } from "../../../core/limits/unauthenticated.ts";
 import { type ByteStream, formatAddress, type Logger } from "../../../core/ports/mod.ts";
 import type { SecureStream } from "../../../core/ports/streams.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
@@ -43,7 +43,7 @@ export async function relay(options: RelayOptions, listener: ProxyListener, acce
 }
 
 function handshake({ mesh, tls, handshakes }: RelayOptions, accepted: ByteStream, timeout: Millis): Promise<SecureStream> {
-  return handshakes.admit(accepted.remote.host, handshakeCost, async (caller) => {
+  return handshakes.admit(handshakeOf(accepted), async (caller) => {
     const secure = await meteredHandshake(accepted, { caller }, (metered) =>
       tls.wrap(metered, "server", mesh.tlsOptions(timeout)),
     );

@@ -179,7 +179,7 @@ export class Ca implements ServerCaApi {
     const settings = parseCaSettings(catalog.ca?.configuration ?? defaultCaConfiguration);
     const read = () => provider.tools().certificates.readRequest(request);
     return this.#limit.run(sender, settings, () =>
-      this.#unauthenticatedQueues.admit(sender, readingTimeMax, async (requester) =>
+      this.#unauthenticatedQueues.admit({ source: sender, estimate: readingTimeMax }, async (requester) =>
         act(await requester.measure(read), requester),
       ),
     );

@@ -112,6 +112,15 @@ describe("the scheduler", () => {
     assert.equal(queue.mustWait(), true);
   });
 
+  it("new work may use the rest of a turn, unless that turn has a higher priority", async () => {
+    const clock = eventLoopClock();
+    const priorities = ["critical", "normal", "bulk"] as const;
+    const turn = new WorkQueue(clock, "normal").next();
+    const waits = turn.then(() => priorities.map((priority) => new WorkQueue(clock, priority).mustWait()));
+    await clock.advance(0);
+    assert.deepEqual(await waits, [false, false, true]);
+  });
+
   it("the scheduler keeps no timer after the last task of a throttled queue was cancelled", async () => {
     const clock = eventLoopClock();
     const cancel = new CancelSource();

@@ -1,6 +1,6 @@
 /** The slots and the time that callers get before they have proved anything. */
 
-import { meteredHandshake } from "../../../core/limits/metered-handshake.ts";
+import { handshakeOf, meteredHandshake } from "../../../core/limits/metered-handshake.ts";
 import { WorkQueue } from "../../../core/limits/scheduler.ts";
 import { UnauthenticatedQueues, UnauthenticatedSlots, unauthenticatedSlotsOf } from "../../../core/limits/unauthenticated.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
@@ -37,7 +37,7 @@ describe("the time budget of unauthenticated callers", () => {
     const served: string[] = [];
     const call = (source: string, cost: number, isMember = false): Promise<unknown> =>
       time
-        .admit(source, 100, async (caller) => {
+        .admit({ source, estimate: 100 }, async (caller) => {
           served.push(source);
           await caller.measure(() => new Promise<void>((resolve) => (cost === 0 ? resolve() : void clock.after(cost, resolve))));
           if (isMember) caller.authenticate();
@@ -112,14 +112,14 @@ describe("metered TLS", () => {
           decrypt(metered).catch(fail);
         });
       queues
-        .admit(host, 2, async (caller) => {
+        .admit({ source: host, estimate: 2 }, async (caller) => {
           await meteredHandshake(stream, { caller, publicQueue }, handshake);
           if (isMember) caller.authenticate();
         })
         .catch(fail);
       return peer;
     }
-    return { clock, logged, connect };
+    return { clock, logged, queues, connect };
   }
 
   it("meteredHandshake reads at most 16 KiB during a TLS handshake and loses no later bytes", async () => {
@@ -167,6 +167,19 @@ describe("metered TLS", () => {
     withToken.account.isVerified = true;
     await clock.advance(1000);
     assert.equal(withToken.largestPiece, 65_536);
+  });
+
+  it("a TLS listener drops a waiting handshake when its connection closes", async () => {
+    const { clock, queues } = listener();
+    const stream = {
+      remote: { host: "a" },
+      account: { onClose: (listener: () => void) => queueMicrotask(listener) },
+    } as ByteStream;
+    const admitted = queues.admit(handshakeOf(stream), () => assert.fail("the handshake has begun"));
+    const rejected = assert.rejects(admitted, { code: "connection-closed" });
+    await settle();
+    await clock.advance(0);
+    await rejected;
   });
 
   it("a TLS listener completes the handshakes of 1,000 new members at full speed if they come at once", async () => {

@@ -62,6 +62,7 @@ describe("yamux", () => {
       const clock = eventLoopClock();
       const [near, far] = streamPair(left, right);
       const turns = new WorkQueue(clock, "critical", { throttledUntil: () => 45_000 });
+      void turns.next();
       const session = new YamuxSession(far, { side: "server", clock, turns });
       await clock.advance(30_000);
       const ping = "000200010000000000000007";

@@ -36,6 +36,11 @@ const smallBodyBytesMax = 16_384;
  * The most bytes written at once, because Bun and TLS copy them even if the client does not read.
  */
 const pieceBytesMax = 65_536;
+/**
+ * A client that still wants its response closes its side right after the request. If it does so
+ * this much later, it has timed out.
+ */
+const halfCloseDelayMax: Millis = 2000;
 /** This holds a method and the longest of `renewalPaths`. */
 const peekedBytesMax = 40;
 
@@ -593,6 +598,12 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
    * anyway, the response is still sent.
    */
   readonly #onEnd = (): void => {
+    const hasGivenUp = this.#queued !== undefined && this.#owner.now() - this.since >= halfCloseDelayMax;
+    if (hasGivenUp) {
+      this.#cancelWait?.abort(clientGoneError);
+      this.destroy();
+      return;
+    }
     if (this.#batchStep === "waiting" || this.#queued !== undefined) {
       // The request arrived before the close, so it must not start out as cancelled.
       (this.#queued ?? this.#owner.queues.next(this.#client)).then(this.#onEnd, ignoreClosed);

@@ -12,7 +12,7 @@ import type { Catalog } from "../../../catalog/catalog.ts";
 import { type Command, type CommandResult, commandDepthMax } from "../../../catalog/model/commands.ts";
 import { requireValidCommand } from "../../../catalog/model/validate-command.ts";
 import { decodeZeroCopy, encodeToScratch } from "../../../codec/cbor.ts";
-import { WorkQueue } from "../../../limits/scheduler.ts";
+import { sharedQueueOf } from "../../../limits/scheduler.ts";
 import { Turns } from "../../../limits/turns.ts";
 import { type Clock, runSoon } from "../../../ports/clock.ts";
 import type { LogEntry } from "../../../ports/storage.ts";
@@ -61,7 +61,6 @@ export type AppliedListener = (command: Command, result: CommandResult) => void;
 export class StateMachine implements SnapshottableFsm {
   readonly catalog: Catalog;
   readonly #clock: Clock;
-  readonly #wakeQueue: WorkQueue;
   readonly #metrics: Pick<RequestAndApplyMetrics, "onApplied">;
   readonly #skippedEntries: readonly string[];
   readonly #onSkipped: StateMachineOptions["onSkipped"];
@@ -75,7 +74,6 @@ export class StateMachine implements SnapshottableFsm {
   constructor({ catalog, clock, metrics, skippedEntries = [], onSkipped }: StateMachineOptions) {
     this.catalog = catalog;
     this.#clock = clock;
-    this.#wakeQueue = new WorkQueue(clock, "normal");
     this.#metrics = metrics;
     this.#skippedEntries = skippedEntries;
     this.#onSkipped = onSkipped;
@@ -133,7 +131,7 @@ export class StateMachine implements SnapshottableFsm {
   #wake(): void {
     const turns = new Turns(this.#clock);
     this.#waking = this.catalog.watches.flush(() => turns.over);
-    if (this.#waking) void this.#wakeQueue.next().then(() => this.#wake());
+    if (this.#waking) sharedQueueOf(this.#clock, "normal").schedule(() => this.#wake());
   }
 
   /**

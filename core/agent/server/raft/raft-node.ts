@@ -308,7 +308,7 @@ export class RaftNode {
   }
 
   async #writeSplit(command: Command, first: readonly Command[]): Promise<void> {
-    const turns = new Turns(this.#options.runtime.clock);
+    const turns = new Turns(this.#options.runtime.clock, "normal");
     let parts = first;
     for (let round = 0; parts.length > 0 && round < splitRoundsMax; round++) {
       await Promise.all(parts.map((part) => this.#propose(encodeCommand(part))));

@@ -35,7 +35,7 @@ function server() {
     fetch: () => assert.fail("nothing streams"),
     failed: (error) => assert.fail(String(error)),
     headerBytesMax: 1024,
-    now: () => 0,
+    now: () => now,
     queues: new HttpQueues(clock, { log: (_, { client }) => logged.push(client) > 0 }, ["/renew/"]),
     batches: new SocketIoBatcher(clock),
   };
@@ -150,6 +150,17 @@ describe("a server with more requests than it can handle", () => {
     overload();
     socket.emit("data", Buffer.from("x"));
     socket.destroy();
+    connect("10.0.0.1", get("/fast"));
+    await handle(1);
+    assert.deepEqual(handled, ["/fast"]);
+  });
+
+  it("the HTTP server drops a waiting request whose client closes its side after 2 s", async () => {
+    const { handled, overload, connect, handle } = server();
+    overload();
+    const socket = connect("10.0.0.1", get("/gone"));
+    overload(2000);
+    socket.emit("end");
     connect("10.0.0.1", get("/fast"));
     await handle(1);
     assert.deepEqual(handled, ["/fast"]);

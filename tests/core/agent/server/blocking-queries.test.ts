@@ -122,10 +122,10 @@ describe("QueryCache", () => {
     for (;;) {
       await settle();
       completed.push(reads.filter((read) => read.page !== undefined).length);
-      const turn = turns.shift();
-      if (turn === undefined) break;
+      const iteration = turns.splice(0);
+      if (iteration.length === 0) break;
       world.set("k", "what is written meanwhile is not what they were woken for");
-      turn();
+      for (const callback of iteration) callback();
     }
     assert.deepEqual(completed, [128, 256, 300]);
     assert.deepEqual(new Set(reads.map((read) => read.page?.shown)), new Set(["2 bytes at 2"]));
