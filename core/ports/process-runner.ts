@@ -106,6 +106,12 @@ export interface ProcessCommand {
    * they write to its output is read and discarded. Default: false.
    */
   readonly mayLeavePrograms?: boolean;
+  /**
+   * Called with the output so far if a program survives the timeout and keeps the output
+   * open, as one under `sudo` does. The run then lasts until the output closes or it is cancelled.
+   * Default: the output is closed, and the run ends.
+   */
+  readonly onOverdue?: (output: Bytes, outputBytesTotal: number) => void;
 }
 
 /** How the process of `ProcessRunner.run` has ended, and what it has written. */

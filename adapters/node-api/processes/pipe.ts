@@ -2,115 +2,175 @@
  * A real pipe to or from a child process.
  *
  * For the option "pipe", the runtimes create a pair of sockets. Linux cannot open a socket by name,
- * so a script would fail at `cat /dev/stdin` or `echo >/dev/stderr`. No runtime offers pipe(2), but
- * a shell does: it starts a pipeline with `cat` on one side, and this process opens the other side
- * through /proc. `cat` then relays between the pipe and an ordinary socket.
+ * so a script would fail at `cat /dev/stdin` or `echo >/dev/stderr`. Bun and Deno can call pipe(2)
+ * in the C library. Node cannot, so a shell creates the pipe, and Node opens it through /proc.
  *
  * The command itself does not pass through that shell, which would change its environment and its
  * exit status. A named pipe would need a writable folder, and blocks `cat /dev/stdin` once its
  * writer has closed it.
  */
-import type { ChildProcess } from "node:child_process";
-import type { Duplex } from "node:stream";
-import type { Clock } from "../../../core/ports/clock.ts";
+import type { ChildProcess, IOType } from "node:child_process";
+import type { Readable } from "node:stream";
+import type { ReadableStream } from "node:stream/web";
+import { type Clock, pauseAwareClock } from "../../../core/ports/clock.ts";
+import { withTimeout } from "../../../core/time/with-timeout.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
-import { isGranted, readOptionalText } from "../system/permissions.ts";
-import { hasExited, signalGroup } from "./child.ts";
+import { cLibrary } from "../system/c-library.ts";
+import { isResourceExhaustion } from "../system/go-errors.ts";
+import { isGranted } from "../system/permissions.ts";
+import { signalChild } from "./child.ts";
 
 const childProcess = lazyBuiltin<typeof import("node:child_process")>("node:child_process");
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
+const net = lazyBuiltin<typeof import("node:net")>("node:net");
+const streams = lazyBuiltin<typeof import("node:stream")>("node:stream");
 
 export interface Pipe {
   /** The child's end. The caller closes it when the child has inherited it. */
   readonly descriptor: number;
   /**
-   * The shell. Its `stdout` yields an output pipe. Its `stdin` feeds an input pipe; `stdout` is
-   * then empty, and ends when all input is in the pipe or the last reader has closed it.
+   * Yields the content of an output pipe. For an input pipe, it only ends when all input is in the
+   * pipe or the last reader has closed it.
    */
-  readonly relay: ChildProcess;
+  readonly stream: Readable;
+  /** A `cat` that copies its `stdin` to an input pipe, because Bun's own writes could block. */
+  readonly relay?: ChildProcess;
 }
 
-/** Whether the child reads the pipe ("input") or writes to it ("output"). */
-type Direction = "input" | "output";
+/** The read end of a new pipe. It does not block. */
+interface ReadEnd {
+  readonly descriptor: number;
+  close(): void;
+}
 
-const relayStartMax: Millis = 5_000;
+const shellStartMax: Millis = 5_000;
+/** O_CLOEXEC of Linux, which node:fs does not export. */
+const closeOnExec = 0o2000000;
+/** Prints the ID of a process that has a pipe as descriptor 4, and waits until its input ends. */
+const shellScript = 'exec 3>&1; { exec 4>&1; read -r pid rest </proc/self/stat; echo "$pid" >&3; read -r end; } | :';
 
 /**
- * The trap lets the shell survive the signal of `stopRelay` and reap `cat`. The first process of a
- * container may never reap an orphan.
+ * Opens a pipe that the child reads ("input") or writes to ("output"). Resolves with undefined if
+ * this system provides none. Rejects only if it is out of descriptors or processes at the moment,
+ * because a script that needs a pipe would then fail through no fault of its own.
  */
-const prelude = "command -v cat >/dev/null || exit; trap : TERM";
-/** Prints its process ID, and keeps its descriptors open until a line comes on descriptor 3. */
-const holder = 'read -r pid rest </proc/self/stat; echo "$pid"; read -r opened <&3';
-/**
- * The holder has the child's end as descriptor 4. The second half of the pipeline reports the
- * holder's ID on descriptor 3, which proves that the shell could start both halves.
- */
-const relayScripts: Readonly<Record<Direction, string>> = {
-  input: `${prelude}; cat | { exec 4<&0 >&3; ${holder}; }`,
-  output: `${prelude}; { exec 4>&1; ${holder}; } | { read -r pid; echo "$pid" >&3; exec cat; }`,
-};
-
-/** Resolves with undefined if the system cannot provide a pipe, for any reason. Never rejects. */
-export async function openPipe(clock: Clock, direction: Direction): Promise<Pipe | undefined> {
+export async function openPipe(clock: Clock, direction: "input" | "output"): Promise<Pipe | undefined> {
   // Other systems can open /dev/stdin although it is a socket.
   if (process.platform !== "linux") return undefined;
-  if (!isGranted({ name: "run" })) return undefined;
-  const canReadProc = readOptionalText("/proc/self/stat") !== undefined;
-  if (!canReadProc) return undefined;
+  const isPermitted = isGranted({ name: "run" }) && isGranted({ name: "ffi" }) && isGranted({ name: "write", path: "/proc" });
+  if (!isPermitted) return undefined;
 
-  let relay: ChildProcess | undefined;
   try {
-    relay = spawnRelay(direction);
-    const control = relay.stdio[3] as Duplex;
-    const holderId = await readProcessId(clock, relay, control);
-    const { O_RDONLY, O_WRONLY } = fs().constants;
-    const mode = direction === "input" ? O_RDONLY : O_WRONLY;
-    const descriptor = fs().openSync(`/proc/${holderId}/fd/4`, mode);
-    // This line lets the holder exit.
-    control.write("\n", () => control.destroy());
-    return { descriptor, relay };
-  } catch {
-    if (relay !== undefined) stopRelay(relay);
+    const canCallC = "Bun" in globalThis || "Deno" in globalThis;
+    const readEnd = canCallC ? createPipe() : await createPipeInShell(clock);
+    return direction === "output" ? connectOutput(readEnd) : await connectInput(readEnd);
+  } catch (error) {
+    if (isResourceExhaustion(error)) throw error;
     return undefined;
   }
 }
 
-/** Ends a relay even if a program still holds the pipe. Otherwise it ends when the pipe closes. */
-export function stopRelay(relay: ChildProcess): void {
-  if (!hasExited(relay)) signalGroup(relay, "SIGTERM");
-  // If this process has run out of descriptors, Node creates no streams at all.
-  for (const stream of relay.stdio ?? []) stream?.destroy();
+/** Closes this process's side, even if a program still holds the pipe. */
+export function closePipe({ stream, relay }: { readonly stream: Readable; readonly relay?: ChildProcess | undefined }): void {
+  stream.destroy();
+  if (relay === undefined) return;
+  signalChild(relay, "SIGKILL");
+  relay.stdin?.destroy();
 }
 
-function spawnRelay(direction: Direction): ChildProcess {
-  const relay = childProcess().spawn("/bin/sh", ["-c", relayScripts[direction], "consul-pipe"], {
-    env: { PATH: `/usr/bin:/bin:${process.env["PATH"] ?? "/sbin"}` },
-    // Ctrl-C at this process's terminal must not break the pipe.
-    detached: true,
-    stdio: [direction === "input" ? "pipe" : "ignore", "pipe", "ignore", "pipe"],
-  });
-  relay.on("error", () => {});
-  if (relay.pid === undefined) {
-    stopRelay(relay);
-    throw new Error("the shell did not start");
+function connectOutput(readEnd: ReadEnd): Pipe {
+  let descriptor: number | undefined;
+  try {
+    descriptor = reopen(readEnd, fs().constants.O_WRONLY);
+    return { descriptor, stream: createReadable(readEnd) };
+  } catch (error) {
+    if (descriptor !== undefined) fs().closeSync(descriptor);
+    readEnd.close();
+    throw error;
   }
-  return relay;
 }
 
-function readProcessId(clock: Clock, relay: ChildProcess, control: Duplex): Promise<number> {
+async function connectInput(readEnd: ReadEnd): Promise<Pipe> {
+  let writeEnd: number | undefined;
+  let descriptor: number | undefined;
+  try {
+    writeEnd = reopen(readEnd, fs().constants.O_WRONLY);
+    descriptor = reopen(readEnd, fs().constants.O_RDONLY);
+    const relay = await spawnUtility("cat", ["pipe", writeEnd, "pipe"]);
+    return { descriptor, stream: relay.stderr as Readable, relay };
+  } catch (error) {
+    if (descriptor !== undefined) fs().closeSync(descriptor);
+    throw error;
+  } finally {
+    if (writeEnd !== undefined) fs().closeSync(writeEnd);
+    readEnd.close();
+  }
+}
+
+/** Opens another end of the same pipe. It blocks, as programs expect. */
+function reopen({ descriptor }: ReadEnd, mode: number): number {
+  return fs().openSync(`/proc/self/fd/${descriptor}`, mode | closeOnExec);
+}
+
+/** The stream closes the descriptor. */
+function createReadable({ descriptor, close }: ReadEnd): Readable {
+  const { Bun } = globalThis as { readonly Bun?: { file(descriptor: number): { stream(): ReadableStream } } };
+  if (Bun === undefined) return new (net().Socket)({ fd: descriptor, readable: true, writable: false });
+
+  // Bun's sockets cannot read a pipe.
+  const stream: Readable & { ref?(): void } = streams().Readable.fromWeb(Bun.file(descriptor).stream());
+  // Bun counts these calls, and ignores an `unref` that follows none.
+  stream.ref?.();
+  return stream.once("close", close);
+}
+
+function createPipe(): ReadEnd {
+  const library = cLibrary();
+  const ends = new Int32Array(2);
+  const status = library.pipe2(ends, closeOnExec | fs().constants.O_NONBLOCK);
+  // With valid arguments, the call fails only for lack of descriptors.
+  if (status !== 0) throw Object.assign(new Error("pipe2 failed"), { code: "EMFILE" });
+
+  const [descriptor = -1, writeEnd = -1] = ends;
+  library.close(writeEnd);
+  return { descriptor, close: () => library.close(descriptor) };
+}
+
+async function createPipeInShell(clock: Clock): Promise<ReadEnd> {
+  // In the arguments, the script's words would match a check that calls `pgrep -f`.
+  const shell = await spawnUtility("/bin/sh", ["pipe", "pipe", "ignore"]);
+  try {
+    shell.stdin?.on("error", () => {}).write(`${shellScript}\n`);
+    const holderId = await withTimeout(pauseAwareClock(clock), shellStartMax, readProcessId(shell));
+    const { O_RDONLY, O_NONBLOCK } = fs().constants;
+    const descriptor = fs().openSync(`/proc/${holderId}/fd/4`, O_RDONLY | O_NONBLOCK);
+    return { descriptor, close: () => fs().closeSync(descriptor) };
+  } finally {
+    shell.stdin?.destroy();
+    shell.stdout?.destroy();
+  }
+}
+
+function readProcessId(shell: ChildProcess): Promise<number> {
   return new Promise((resolve, reject) => {
-    const fail = (): void => {
-      timer.cancel();
-      reject(new Error("the shell reported no process ID"));
-    };
-    const timer = clock.after(relayStartMax, fail);
-    relay.once("exit", fail);
-    control.on("error", fail);
-    control.once("data", (line) => {
-      timer.cancel();
-      resolve(Number(String(line)));
+    shell.stdout?.on("error", reject);
+    shell.stdout?.once("data", (line) => resolve(Number(String(line))));
+    // The script waits for its input, so the shell exits early only if it cannot fork.
+    shell.once("exit", () => reject(Object.assign(new Error("the shell has exited"), { code: "EAGAIN" })));
+  });
+}
+
+/** Resolves when the program has started. */
+function spawnUtility(file: string, stdio: (IOType | number)[]): Promise<ChildProcess> {
+  return new Promise((resolve, reject) => {
+    const child = childProcess().spawn(file, [], {
+      env: { PATH: `/usr/bin:/bin:${process.env["PATH"] ?? "/sbin"}` },
+      // Ctrl-C at this process's terminal must not break the pipe.
+      detached: true,
+      stdio,
     });
+    child.on("error", reject);
+    if (child.pid !== undefined) resolve(child);
   });
 }

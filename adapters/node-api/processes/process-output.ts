@@ -4,14 +4,14 @@ import type { Readable } from "node:stream";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Bytes } from "../../../core/values/bytes.ts";
-import { stopRelay } from "./pipe.ts";
+import { closePipe } from "./pipe.ts";
 
 /** Receives a piece of output. If it returns a promise, reading pauses until that has settled. */
 export type Receiver = (piece: Bytes) => void | Promise<void>;
 
 /** How often the output of a command that has ended is checked for progress. */
 const pollInterval: Millis = 1_000;
-/** Each leftover output costs one or two descriptors, and on Linux the processes of its relay. */
+/** Each leftover output costs one or two descriptors. */
 export const leftoverOutputsMax = 64;
 
 /** Passes the pieces of one stream to a receiver, one after the other. */
@@ -58,8 +58,7 @@ export class OutputReader {
   /** A program that writes to the stream afterwards gets SIGPIPE. */
   close(): void {
     if (!this.#isOpen) return;
-    this.#stream.destroy();
-    if (this.#relay !== undefined) stopRelay(this.#relay);
+    closePipe({ stream: this.#stream, relay: this.#relay });
   }
 
   async #read(): Promise<void> {

@@ -7,7 +7,7 @@ import type { Bytes } from "../../../core/values/bytes.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { processStartError } from "../system/go-errors.ts";
 import { type Invocation, invocationOf, programOf } from "./invocation.ts";
-import { openPipe, type Pipe, stopRelay } from "./pipe.ts";
+import { closePipe, openPipe, type Pipe } from "./pipe.ts";
 import { OutputReader, type Receiver } from "./process-output.ts";
 import { type ProcessTree, spawnTree } from "./process-tree.ts";
 
@@ -17,6 +17,8 @@ interface Command extends Omit<StreamingCommand, "output"> {
   readonly output: "inherit" | Receiver;
   /** Receives standard error, which otherwise is part of `output`. */
   readonly errors?: Receiver | undefined;
+  /** Called when the pipes are open and the command starts. */
+  readonly onStart?: () => void;
 }
 
 interface SpawnedCommand extends Pick<ProcessTree, "signal" | "release"> {
@@ -31,7 +33,7 @@ interface Exit {
 }
 
 /** A stream that has no pipe is inherited, empty, or one of the runtime's own sockets. */
-type Pipes = Readonly<Record<"input" | "output" | "errors", Pipe | undefined>>;
+type Pipes = Partial<Record<"input" | "output" | "errors", Pipe | undefined>>;
 
 /** A signal that comes while the pipes are being opened keeps the command from starting. */
 export function spawnCommand(clock: Clock, command: Command): SpawnedCommand {
@@ -39,8 +41,11 @@ export function spawnCommand(clock: Clock, command: Command): SpawnedCommand {
   let earlySignal: Parameters<RunningCommand["signal"]>[0] | undefined;
 
   const spawnAndWait = async (): Promise<Exit> => {
-    const pipes = await openPipes(clock, command);
+    const pipes: Pipes = {};
     try {
+      if (typeof command.stdin !== "string") pipes.input = await openPipe(clock, "input");
+      if (command.output !== "inherit") pipes.output = await openPipe(clock, "output");
+      if (command.errors !== undefined) pipes.errors = await openPipe(clock, "output");
       if (earlySignal !== undefined) return notStarted(pipes, { kind: "signalled", signal: earlySignal });
       tree = spawnWith(command, pipes);
     } catch (error) {
@@ -50,6 +55,7 @@ export function spawnCommand(clock: Clock, command: Command): SpawnedCommand {
       for (const pipe of openedPipes(pipes)) fs().closeSync(pipe.descriptor);
     }
 
+    command.onStart?.();
     const readers = [...readOutputs(command, pipes, tree), ...followInput(pipes.input)];
     if (typeof command.stdin !== "string") {
       const inputReader = pipes.input?.relay ?? tree.child;
@@ -71,21 +77,12 @@ export function spawnCommand(clock: Clock, command: Command): SpawnedCommand {
 }
 
 function notStarted(pipes: Pipes, exit: ProcessExit): Exit {
-  for (const pipe of openedPipes(pipes)) stopRelay(pipe.relay);
+  for (const pipe of openedPipes(pipes)) closePipe(pipe);
   return { exit, readers: [] };
 }
 
 function openedPipes(pipes: Pipes): Pipe[] {
   return Object.values(pipes).filter((pipe) => pipe !== undefined);
-}
-
-async function openPipes(clock: Clock, command: Command): Promise<Pipes> {
-  const [input, output, errors] = await Promise.all([
-    typeof command.stdin === "string" ? undefined : openPipe(clock, "input"),
-    command.output === "inherit" ? undefined : openPipe(clock, "output"),
-    command.errors === undefined ? undefined : openPipe(clock, "output"),
-  ]);
-  return { input, output, errors };
 }
 
 function spawnWith(command: Command, pipes: Pipes): ProcessTree {
@@ -120,18 +117,18 @@ function readOutputs({ output, errors }: Command, pipes: Pipes, { child }: Proce
     { pipe: pipes.errors, socket: child.stderr, receive: errors ?? output },
   ];
   return sources.flatMap(({ pipe, socket, receive }) => {
-    const stream = pipe?.relay.stdout ?? socket;
-    return stream ? [new OutputReader(stream, pipe?.relay, receive)] : [];
+    const stream = pipe?.stream ?? socket;
+    return stream ? [new OutputReader(stream, undefined, receive)] : [];
   });
 }
 
 /**
  * A program that the command leaves behind may still read the input. Its relay is therefore waited
- * for, kept and closed like that of an output.
+ * for, kept and closed like an output.
  */
 function followInput(pipe: Pipe | undefined): OutputReader[] {
-  if (!pipe?.relay.stdout) return [];
-  return [new OutputReader(pipe.relay.stdout, pipe.relay, () => {})];
+  if (pipe === undefined) return [];
+  return [new OutputReader(pipe.stream, pipe.relay, () => {})];
 }
 
 function feed(input: Writable | null, content: Bytes): void {

@@ -1,5 +1,6 @@
+import { unlessCancelled } from "../../../core/errors/cancellation.ts";
 import { AgentError } from "../../../core/errors/errors.ts";
-import type { Clock } from "../../../core/ports/clock.ts";
+import { type Clock, pauseAwareClock, type Timer } from "../../../core/ports/clock.ts";
 import type {
   ProcessCommand,
   ProcessExit,
@@ -59,12 +60,17 @@ async function run({ clock, leftovers }: Shared, command: ProcessCommand, cancel
   const { argv, env, stdin = "none", mayLeavePrograms = false } = command;
   const output = new OutputTail(command.outputBytesMax);
   const errors = command.errorBytesMax === undefined ? undefined : new OutputTail(command.errorBytesMax);
+  let timer: Timer | undefined;
   const child = spawnCommand(clock, {
     argv,
     env,
     stdin,
     output: (piece) => output.add(piece),
     errors: errors && ((piece) => errors.add(piece)),
+    onStart() {
+      // After a pause of this process, the command may have exited long ago.
+      timer = pauseAwareClock(clock).after(command.timeout, () => kill("timeout"));
+    },
   });
 
   let killedFor: "timeout" | "cancel" | undefined;
@@ -73,10 +79,9 @@ async function run({ clock, leftovers }: Shared, command: ProcessCommand, cancel
     child.signal("SIGKILL");
   };
   const onCancel = (): void => kill("cancel");
-  const timer = clock.after(command.timeout, () => kill("timeout"));
   cancel?.addEventListener("abort", onCancel);
   const release = (): void => {
-    timer.cancel();
+    timer?.cancel();
     cancel?.removeEventListener("abort", onCancel);
     child.release();
   };
@@ -88,6 +93,14 @@ async function run({ clock, leftovers }: Shared, command: ProcessCommand, cancel
   const isImpatient = (): boolean => leavesPrograms || killedFor !== undefined;
   await waitForOutput(clock, readers, isImpatient);
   release();
+
+  const hasSurvivors = killedFor === "timeout" && readers.some((reader) => reader.isOpen);
+  if (hasSurvivors && command.onOverdue !== undefined) {
+    command.onOverdue(output.bytes(), output.bytesTotal);
+    const closed = Promise.all(readers.map((reader) => reader.done));
+    await unlessCancelled(closed, cancel).catch(() => {});
+  }
+
   for (const reader of readers) {
     if (leavesPrograms) leftovers.add(reader);
     else reader.close();

@@ -7,6 +7,7 @@ export interface CFunctions {
   connect(descriptor: number, address: Uint8Array, length: number): number;
   bind(descriptor: number, address: Uint8Array, length: number): number;
   sendto(descriptor: number, bytes: Uint8Array, length: number, flags: number, to: Uint8Array, toLength: number): number | bigint;
+  pipe2(descriptors: Int32Array, flags: number): number;
   close(descriptor: number): number;
   flock(descriptor: number, operation: number): number;
   clock_gettime(clock: number, time: BigInt64Array): number;
@@ -32,6 +33,7 @@ export const signatures: Readonly<Record<keyof CFunctions, Signature>> = {
   connect: { parameters: ["i32", "buffer", "u32"], result: "i32" },
   bind: { parameters: ["i32", "buffer", "u32"], result: "i32" },
   sendto: { parameters: ["i32", "buffer", "usize", "i32", "buffer", "u32"], result: "isize" },
+  pipe2: { parameters: ["buffer", "i32"], result: "i32" },
   close: { parameters: ["i32"], result: "i32" },
   flock: { parameters: ["i32", "i32"], result: "i32" },
   clock_gettime: { parameters: ["i32", "buffer"], result: "i32" },

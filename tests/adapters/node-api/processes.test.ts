@@ -1,4 +1,5 @@
 /** Output that comes after the end of its command. The test controls the clock. */
+import { existsSync } from "node:fs";
 import { PassThrough } from "node:stream";
 import { LeftoverOutputs, leftoverOutputsMax, OutputReader } from "../../../adapters/node-api/processes/process-output.ts";
 import { createProcesses } from "../../../adapters/node-api/processes/processes.ts";
@@ -7,10 +8,11 @@ import { text } from "../../../core/values/bytes.ts";
 import { script } from "../../support/child-script.ts";
 import { assert, describe, it, itExceptOn } from "../../support/harness.ts";
 import { silent } from "../../support/raft-driver.ts";
+import { temporaryFolder } from "../../support/system.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 /** A command can write so much and exit although nobody reads. */
-const pipeBytes = process.platform === "linux" ? 100_000 : 2_000;
+const pipeBytes = process.platform === "linux" ? 60_000 : 2_000;
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** Waits until the process no longer exists in the system, so that its end has been seen here. */
@@ -99,19 +101,56 @@ it("LeftoverOutputs closes only the oldest output when it has too many, and does
 });
 
 const withoutPipes = "only Linux needs and gets real pipes";
+const needsShell = !("Bun" in globalThis || "Deno" in globalThis);
 
-itExceptOn(
-  { win32: withoutPipes, darwin: withoutPipes },
-  "processes.run uses the runtime's own streams if the shell does not provide a pipe in time",
-  async () => {
-    const clock = new VirtualClock();
-    const processes = createProcesses(clock, new ExhaustionRetrier(clock, silent));
-    // With the shell's pipe, both outputs would be the same file.
-    const argv = ["/bin/sh", "-c", "test /dev/stdout -ef /dev/stderr || echo separate"] as const;
-    const running = processes.run({ argv, env: {}, timeout: 60_000, outputBytesMax: 100 });
-    // No I/O happens before the timer fires.
-    await clock.advance(5_000);
-    const result = await running;
-    assert.equal(result.kind === "exited" && text(result.output), "separate\n");
-  },
-);
+if (needsShell)
+  itExceptOn(
+    { win32: withoutPipes, darwin: withoutPipes },
+    "processes.run uses the runtime's own streams if the shell does not provide a pipe in time",
+    async () => {
+      const clock = new VirtualClock();
+      const processes = createProcesses(clock, new ExhaustionRetrier(clock, silent));
+      // With the shell's pipe, both outputs would be the same file.
+      const argv = ["/bin/sh", "-c", "test /dev/stdout -ef /dev/stderr || echo separate"] as const;
+      const running = processes.run({ argv, env: {}, timeout: 60_000, outputBytesMax: 100 });
+      // No I/O happens before the timer fires.
+      while (clock.pending === 0) await undefined;
+      await clock.advance(5_000);
+      const result = await running;
+      assert.equal(result.kind === "exited" && text(result.output), "separate\n");
+    },
+  );
+
+for (const end of ["exits", "is no longer awaited"])
+  itExceptOn(
+    { win32: "no program survives its job", darwin: "macOS has no setsid" },
+    `processes.run with onOverdue reports a program that survives the timeout, and lasts until it ${end}`,
+    async () => {
+      const clock = new VirtualClock();
+      const processes = createProcesses(clock, new ExhaustionRetrier(clock, silent));
+      const marker = `${temporaryFolder()}/started`;
+      const argv = ["/bin/sh", "-c", `setsid sh -c 'echo $$; : >${marker}; exec sleep 600' & wait`] as const;
+      const cancel = new AbortController();
+      let survivor = 0;
+      let hasEnded = false;
+      const onOverdue = (output: Uint8Array): void => {
+        survivor = Number(text(output));
+      };
+      const running = processes.run({ argv, env: {}, timeout: 1000, outputBytesMax: 100, onOverdue }, cancel.signal);
+      void running.then(() => {
+        hasEnded = true;
+      });
+
+      while (!existsSync(marker)) await turn();
+      while (survivor === 0 && !hasEnded) await clock.advance(100);
+      await clock.advance(60_000);
+      assert.equal(hasEnded, false);
+
+      if (end !== "exits") {
+        cancel.abort();
+        await running;
+      }
+      process.kill(survivor, "SIGKILL");
+      assert.equal((await running).kind, "timeout");
+    },
+  );
