@@ -17,9 +17,9 @@
  *   persisted-status.ts   what outlasts the agent, where the runtime has alarms
  *   session-checks.ts     the checks that must keep their whole TTL there
  *
- * Invariants: a check never has two runs at a time. At most `runsMax` checks run together, and at
- * most `scriptsMax` of them are processes. If a check is removed or replaced during a run, the
- * result of that run changes nothing.
+ * Invariants: a check never has two runs at a time. Nothing else limits the number of runs, because
+ * checks that hang would use up any shared slots. If a check is removed or replaced during a run,
+ * the result of that run changes nothing.
  *
  * tests/cases/checks tests the machine in virtual time.
  */
@@ -84,10 +84,6 @@ export interface CriticalServiceReap {
   readonly checkId: string;
 }
 
-/** How many checks run at a time. The others wait; the metric "checks.waiting" counts them. */
-const runsMax = 256;
-/** How many of the running checks may be processes. */
-const scriptsMax = 64;
 const reapInterval: Millis = 30_000;
 /** The longer tick is a multiple of the shorter one, so checks of all intervals run together. */
 const ticks: readonly Millis[] = [250, 50];
@@ -104,7 +100,7 @@ const excusedIntervalMax: Millis = 10_000;
 interface Entry extends HeapItem {
   readonly plan: CheckPlan;
   at: Millis;
-  /** The number of the current run, or of the check's place in the queue. 0 if it has neither. */
+  /** The number of the current run, or 0. */
   run: number;
   successes: number;
   failures: number;
@@ -124,19 +120,13 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
   readonly #random: Random;
   readonly #entries = new Map<string, Entry>();
   readonly #due = new Heap<Entry>((left, right) => left.at < right.at);
-  readonly #waiting: Entry[] = [];
-  readonly #waitingScripts: Entry[] = [];
-  /**
-   * The kind of each run that was handed out and has not finished, by number. Runs of removed
-   * checks are in here too.
-   */
-  readonly #running = new Map<number, CheckRunRequest["kind"]>();
+  /** The checks whose runs the driver has not taken yet. */
+  readonly #waiting = new Set<Entry>();
   readonly #byRun = new Map<number, Entry>();
   #results: CheckResult[] = [];
   #reaps: CriticalServiceReap[] = [];
   #aliases = 0;
   #reapAt: Millis = Number.POSITIVE_INFINITY;
-  #scriptsRunning = 0;
   #lastRun = 0;
 
   constructor(random: Random) {
@@ -145,11 +135,6 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
 
   get wakeAt(): Millis {
     return Math.min(this.#due.peek()?.at ?? Number.POSITIVE_INFINITY, this.#reapAt);
-  }
-
-  /** The number of checks that wait to run. */
-  get waiting(): number {
-    return this.#waiting.length + this.#waitingScripts.length;
   }
 
   get hasAliases(): boolean {
@@ -231,21 +216,14 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
     }
   }
 
-  /**
-   * Returns the runs to start now. Call it after each step, because a finished run frees a slot.
-   */
+  /** Returns the runs that are due. */
   takeRuns(): readonly CheckRunRequest[] {
     const runs: CheckRunRequest[] = [];
-    while (this.#running.size < runsMax) {
-      const queue = this.#waitingScripts.length > 0 && this.#scriptsRunning < scriptsMax ? this.#waitingScripts : this.#waiting;
-      const entry = queue.shift();
-      if (entry === undefined) break;
-      const { plan } = entry;
+    for (const { run, plan } of this.#waiting) {
       assert(plan.kind !== "ttl", "a TTL check does not run");
-      if (isProcess(plan.kind)) this.#scriptsRunning++;
-      this.#running.set(entry.run, plan.kind);
-      runs.push({ run: entry.run, id: plan.id, kind: plan.kind, timeout: plan.kind === "alias" ? 0 : plan.timeout });
+      runs.push({ run, id: plan.id, kind: plan.kind, timeout: plan.kind === "alias" ? 0 : plan.timeout });
     }
+    this.#waiting.clear();
     return runs;
   }
 
@@ -264,8 +242,6 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
   }
 
   validate(): void {
-    assert(this.#running.size <= runsMax, "no more runs than allowed");
-    assert(this.#scriptsRunning <= scriptsMax, "no more scripts than allowed");
     for (const [run, entry] of this.#byRun) assert(entry.run === run && entry.heapAt < 0, "a check that runs is not due");
   }
 
@@ -315,10 +291,7 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
     if (entry.plan.kind === "alias") this.#aliases--;
     if (entry.run === 0) return;
     this.#byRun.delete(entry.run);
-    for (const queue of [this.#waiting, this.#waitingScripts]) {
-      const at = queue.indexOf(entry);
-      if (at >= 0) queue.splice(at, 1);
-    }
+    this.#waiting.delete(entry);
   }
 
   #demand(now: Millis, id: string): void {
@@ -341,12 +314,10 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
   #queue(entry: Entry): void {
     entry.run = ++this.#lastRun;
     this.#byRun.set(entry.run, entry);
-    (isProcess(entry.plan.kind) ? this.#waitingScripts : this.#waiting).push(entry);
+    this.#waiting.add(entry);
   }
 
   #finished(now: Millis, run: number, outcome: CheckOutcome): void {
-    if (isProcess(this.#running.get(run))) this.#scriptsRunning--;
-    this.#running.delete(run);
     const entry = this.#byRun.get(run);
     if (entry === undefined) return;
     this.#byRun.delete(run);
@@ -460,7 +431,7 @@ function runsFromAlarm(plan: CheckPlan): plan is CheckPlan & { readonly kind: "h
 }
 
 /** Returns whether a check of this kind starts a process. */
-function isProcess(kind: CheckPlan["kind"] | undefined): boolean {
+function isProcess(kind: CheckPlan["kind"]): boolean {
   return kind === "script" || kind === "os_service";
 }
 

@@ -7,7 +7,8 @@ import type { CheckFields, CheckStatus } from "../../catalog/model/records.ts";
 import { shadowedCheckKinds } from "../../config/definitions/check-kind.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { AgentError } from "../../errors/errors.ts";
-import type { CheckOutcome, RunLimits } from "../../plugin/check-types.ts";
+import { Turns } from "../../limits/turns.ts";
+import type { CheckOutcome } from "../../plugin/check-types.ts";
 import { missedDeadlineCutoff } from "../../ports/clock.ts";
 import type { Alarms, Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
@@ -26,11 +27,11 @@ import {
 import { type CheckResult, type CheckRunRequest, type CheckRunStats, ChecksMachine, type ChecksMachineInput } from "./checks.ts";
 import { runGrpc, runHttp2Ping, runSecureTcp, runUdp } from "./connections.ts";
 import { OnDemandRuns } from "./on-demand.ts";
-import { timedOutOutput, truncateOutput } from "./output.ts";
+import { truncateOutput } from "./output.ts";
 import { PersistedStatuses } from "./persisted-status.ts";
 import { intervalMin, outputLimit, planCheck } from "./plan.ts";
 import type { PluginCheckTypes } from "./plugin-types.ts";
-import { type RunDependencies, runHttp, runScript, runTcp } from "./runs.ts";
+import { type RunDependencies, type RunOptions, runHttp, runScript, runTcp, timedOutOutcome } from "./runs.ts";
 import { findSessionChecks, type SessionsInput } from "./session-checks.ts";
 
 export interface ChecksDriverOptions extends RunDependencies {
@@ -43,6 +44,8 @@ export interface ChecksDriverOptions extends RunDependencies {
   readonly pluginTypes: PluginCheckTypes;
   /** The agent's `check_output_max_size`, in bytes. */
   readonly outputMaxSize: () => number;
+  /** Whether the agent has recently had to wait for a file descriptor, a process or a port. */
+  readonly isShortOfResources?: () => boolean;
   /** The state that alias checks depend on. */
   readonly localState: LocalStateInput;
   readonly nodeName: string;
@@ -61,7 +64,7 @@ const aliasPollInterval: Millis = 1000;
  */
 const dyingTime: Millis = 5000;
 
-type Runner = (ports: ChecksDriverOptions, definition: CheckDefinition, limits: RunLimits) => Promise<CheckOutcome>;
+type Runner = (ports: ChecksDriverOptions, definition: CheckDefinition, options: RunOptions) => Promise<CheckOutcome>;
 
 /** Runs a check of each kind once. */
 const runners: Readonly<Record<Exclude<CheckRunRequest["kind"], "alias">, Runner>> = {
@@ -82,8 +85,10 @@ export class ChecksDriver {
   readonly #demands: OnDemandRuns;
   readonly #definitions = new Map<string, CheckDefinition>();
   readonly #remoteAliases = new Map<string, RemoteAlias>();
-  /** Cancels a run. The key is the run's number. */
-  readonly #cancels = new Map<number, { readonly id: string; readonly cancel: CancelSource }>();
+  /** The runs that are due and have not started, by check ID, oldest first. */
+  readonly #unstarted = new Map<string, () => void>();
+  /** Cancels the current run of a check. The key is the check's ID. */
+  readonly #cancels = new Map<string, CancelSource>();
   readonly #waiting: { set(value: number): void };
   /** Undefined until `resume`, so that loading the checks does not overwrite persisted statuses. */
   #statuses: PersistedStatuses | undefined;
@@ -93,6 +98,7 @@ export class ChecksDriver {
   #timerAt: Millis = Number.POSITIVE_INFINITY;
   #poll: Timer | undefined;
   #turning = false;
+  #isStarting = false;
   #stopped = false;
   #localVersion = -1;
   #byService = new NameMap<CheckFields[]>();
@@ -248,7 +254,8 @@ export class ChecksDriver {
     this.#stopped = true;
     this.#timer?.cancel();
     this.#poll?.cancel();
-    for (const { cancel } of this.#cancels.values()) cancel.abort(removed());
+    this.#unstarted.clear();
+    for (const cancel of this.#cancels.values()) cancel.abort(removed());
     this.#cancels.clear();
     for (const alias of this.#remoteAliases.values()) alias.stop();
     this.#demands.endAll(removed());
@@ -288,7 +295,8 @@ export class ChecksDriver {
     for (const { serviceId, checkId } of reaps) this.#options.onReap(serviceId, checkId);
     this.#noticeLocalChange();
     const runs = this.#machine.takeRuns();
-    for (const run of runs) this.#start(run);
+    for (const run of runs) this.#accept(run);
+    if (this.#unstarted.size > 0 && !this.#isStarting) void this.#startInTurns();
     return results.length > 0 || reaps.length > 0 || runs.length > 0;
   }
 
@@ -314,7 +322,7 @@ export class ChecksDriver {
         if (!this.#stopped) this.#turn();
       });
     }
-    this.#waiting.set(this.#machine.waiting);
+    this.#waiting.set(this.#unstarted.size);
   }
 
   readonly #onTimer = (): void => {
@@ -337,7 +345,7 @@ export class ChecksDriver {
     this.#machine.step(now, this.#wake());
   }
 
-  #start(run: CheckRunRequest): void {
+  #accept(run: CheckRunRequest): void {
     const definition = this.#definitions.get(run.id);
     if (definition === undefined) return;
     if (run.kind === "alias") {
@@ -347,29 +355,73 @@ export class ChecksDriver {
       return;
     }
     this.#keep(run.id);
+    const runner = runners[run.kind];
+    this.#unstarted.set(run.id, () => this.#start(run, definition, runner));
+  }
+
+  /** Thousands of checks can be due at once, for example after the process was paused. */
+  async #startInTurns(): Promise<void> {
+    this.#isStarting = true;
+    const turns = new Turns(this.#options.clock);
+    for (const [id, start] of this.#unstarted) {
+      this.#unstarted.delete(id);
+      this.#waiting.set(this.#unstarted.size);
+      start();
+
+      // A run opens its socket or starts its process in microtasks, which must count for the turn.
+      await undefined;
+      if (turns.over && this.#unstarted.size > 0) await turns.next();
+    }
+    this.#isStarting = false;
+  }
+
+  /** The run's timeout begins here. */
+  #start({ run, id, timeout }: CheckRunRequest, definition: CheckDefinition, runner: Runner): void {
+    const { clock, alarms, logger } = this.#options;
+    const deadline = clock.monotonic() + timeout;
     const cancel = new CancelSource();
-    this.#cancels.set(run.run, { id: run.id, cancel });
-    const allowSleep = this.#options.alarms?.keepAwake();
-    const overdue = this.#options.clock.after(run.timeout + dyingTime, () => {
-      allowSleep?.();
-      const outcome: CheckOutcome = { status: "critical", output: timedOutOutput(run.timeout, ""), certain: true };
-      this.#feed({ kind: "overdue", run: run.run, outcome });
-    });
-    cancel.addEventListener("abort", () => {
+    this.#cancels.set(id, cancel);
+
+    const allowSleep = alarms?.keepAwake();
+    const stopWaiting = (): void => {
       overdue.cancel();
       allowSleep?.();
+    };
+    const onOverdue = (outcome: CheckOutcome): void => {
+      stopWaiting();
+      logger.log("warn", "Check has timed out and cannot be stopped; it runs again when it has ended", { check: id });
+      this.#feed({ kind: "overdue", run, outcome });
+    };
+    const reportTimeout = (): void => onOverdue(timedOutOutcome(timeout, ""));
+    let overdue = clock.after(timeout + dyingTime, () => {
+      // A script may have waited for a process for up to its timeout, and then gets it again.
+      if (this.#excusesTimeout(id)) overdue = clock.after(timeout, reportTimeout);
+      else reportTimeout();
     });
+    cancel.addEventListener("abort", stopWaiting);
+
     const outputBytesMax = outputLimit(definition, this.#options.outputMaxSize());
     // Runs never reject. They end at their timeout if they can.
-    void runners[run.kind](this.#options, definition, { timeout: run.timeout, outputBytesMax, cancel }).then((outcome) => {
-      overdue.cancel();
-      allowSleep?.();
-      this.#cancels.delete(run.run);
-      this.#feed({ kind: "finished", run: run.run, outcome });
+    void runner(this.#options, definition, { timeout, outputBytesMax, cancel, onOverdue }).then((outcome) => {
+      stopWaiting();
       if (cancel.aborted) return;
-      this.#keep(run.id);
-      this.#demands.end(run.id, outcome.output);
+      this.#cancels.delete(id);
+
+      const hasTimedOut = outcome.status === "critical" && clock.monotonic() >= deadline;
+      const isExcused = outcome.isExcused === true || (hasTimedOut && this.#excusesTimeout(id));
+      this.#feed({ kind: "finished", run, outcome: { ...outcome, isExcused } });
+      this.#keep(id);
+      this.#demands.end(id, outcome.output);
     });
+  }
+
+  /**
+   * During a shortage, a run may have spent its time waiting for a socket. A critical check gains
+   * nothing from an excuse, and its early retries would prolong the shortage.
+   */
+  #excusesTimeout(id: string): boolean {
+    const { isShortOfResources, localState } = this.#options;
+    return isShortOfResources?.() === true && localState.checks.get(id)?.check.status !== "critical";
   }
 
   #followIfRemote(definition: CheckDefinition): void {
@@ -407,7 +459,9 @@ export class ChecksDriver {
     this.#remoteAliases.get(id)?.stop();
     this.#remoteAliases.delete(id);
     if (this.#demands.has(id)) this.#demands.end(id, removed());
-    for (const running of this.#cancels.values()) if (running.id === id) running.cancel.abort(removed());
+    this.#unstarted.delete(id);
+    this.#cancels.get(id)?.abort(removed());
+    this.#cancels.delete(id);
   }
 }
 

@@ -8,6 +8,8 @@ import { splitHostPort } from "../../go/ip.ts";
 import type { CheckOutcome, RunLimits } from "../../plugin/check-types.ts";
 import type { Clock, Datagrams, Host, HttpClient, ProcessRunner, Streams, Tls, TlsOptions } from "../../ports/mod.ts";
 import type { Address } from "../../ports/net.ts";
+import type { ProcessCommand } from "../../ports/process-runner.ts";
+import type { Millis } from "../../types/ids.ts";
 import { text, utf8 } from "../../values/bytes.ts";
 import { scriptOutput, tailOutput, timedOutOutput } from "./output.ts";
 
@@ -23,6 +25,11 @@ export interface RunDependencies {
   readonly datagrams?: Datagrams;
   readonly processes?: ProcessRunner;
   readonly host?: Pick<Host, "env" | "dockerHost" | "serviceQuery">;
+}
+
+export interface RunOptions extends RunLimits {
+  /** Reports the outcome of a run that has timed out, but goes on. */
+  readonly onOverdue: (outcome: CheckOutcome) => void;
 }
 
 /** How much of a response's body is read, to keep its last few kilobytes. */
@@ -114,12 +121,14 @@ export async function parseDialAddress(
   return { host: split.host || "127.0.0.1", port };
 }
 
-export async function runScript(ports: RunDependencies, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
+export async function runScript(ports: RunDependencies, definition: CheckDefinition, options: RunOptions): Promise<CheckOutcome> {
   const { processes } = ports;
   const [file, ...rest] = definition.args;
   if (processes === undefined || file === undefined) return unsupportedOutcome("Script");
-  const { timeout, outputBytesMax } = limits;
-  const result = await processes.run({ argv: [file, ...rest], env: {}, timeout, outputBytesMax }, limits.cancel);
+  const { timeout, outputBytesMax, cancel } = options;
+  const onOverdue: ProcessCommand["onOverdue"] = (output, bytesTotal) =>
+    options.onOverdue(timedOutOutcome(timeout, scriptOutput(output, bytesTotal)));
+  const result = await processes.run({ argv: [file, ...rest], env: {}, timeout, outputBytesMax, onOverdue }, cancel);
   switch (result.kind) {
     case "exited":
       return {
@@ -129,15 +138,17 @@ export async function runScript(ports: RunDependencies, definition: CheckDefinit
       };
     case "signalled":
       return { status: "critical", output: scriptOutput(result.output, result.outputBytesTotal), certain: false };
-    case "timeout": {
-      const written = scriptOutput(result.output, result.outputBytesTotal);
-      return { status: "critical", output: timedOutOutput(timeout, written), certain: true };
-    }
+    case "timeout":
+      return timedOutOutcome(timeout, scriptOutput(result.output, result.outputBytesTotal));
     case "failed":
       return failureOutcome(result.error, true);
     default:
       return unreachable(result);
   }
+}
+
+export function timedOutOutcome(timeout: Millis, written: string): CheckOutcome {
+  return { status: "critical", output: timedOutOutput(timeout, written), certain: true };
 }
 
 export function failureOutcome(error: unknown, certain: boolean, output: string = messageOf(error)): CheckOutcome {

@@ -6,7 +6,7 @@ The agent:
   version: Always 1. The labels give the reported release of Consul and the version of Proconsul.
   runtime.alloc_bytes: The bytes in use on the JavaScript heap.
   runtime.sys_bytes: The resident memory of the process, in bytes.
-  checks.waiting: The health checks that are due, and wait because too many others are running.
+  checks.waiting: The health checks that are due, and wait for their turn to start.
   registrations.cannot_write: 1 while the agent cannot write an applied change of its services or
     checks to disk, and otherwise 0. A restart may undo such a change.
   audit.dropped: Entries that [the audit log](../guides/audit-log.md#when-entries-are-dropped) or a

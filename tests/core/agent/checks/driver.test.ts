@@ -132,7 +132,8 @@ describe("a script check", () => {
     bench.add({ id: "c", args: ["sh", "-c", "x"], interval: 1000 });
     await bench.clock.advance(3500);
     assert.deepEqual(bench.results, ["c passing said\n", "c warning said\n", "c critical said\n", "c critical said\n"]);
-    assert.deepEqual(bench.commands[0], { argv: ["sh", "-c", "x"], env: {}, timeout: 30_000, outputBytesMax: 4096 });
+    const { onOverdue: _, ...command } = bench.commands[0] ?? {};
+    assert.deepEqual(command, { argv: ["sh", "-c", "x"], env: {}, timeout: 30_000, outputBytesMax: 4096 });
   });
 
   it("a script check reports how many bytes of truncated output it captured", async () => {
@@ -162,7 +163,10 @@ describe("a script check", () => {
     assert.deepEqual(bench.results, []);
     await bench.clock.advance(3_600_000);
     assert.deepEqual([bench.results, bench.commands.length], [["c critical Timed out (2s) running check"], 1]);
-    assert.deepEqual(bench.logged, ['warn Check is now critical {"check":"c"}']);
+    assert.deepEqual(bench.logged, [
+      'warn Check has timed out and cannot be stopped; it runs again when it has ended {"check":"c"}',
+      'warn Check is now critical {"check":"c"}',
+    ]);
     end({ kind: "timeout", output: utf8(""), outputBytesTotal: 0 });
     bench.script = async () => exited(0, "well\n");
     await settle();
@@ -198,21 +202,23 @@ describe("a script check", () => {
     assert.equal(bench.clock.pending, 0);
   });
 
-  it("ChecksDriver runs at most 64 script checks at a time and queues the rest", async () => {
+  it("a script check whose program survives its timeout is critical, and runs again only when it has ended", async () => {
     const bench = new Bench();
-    const ends: (() => void)[] = [];
-    bench.script = () => new Promise((resolve) => ends.push(() => resolve(exited(0, ""))));
-    for (let at = 0; at < 70; at++) bench.add({ id: `c${at}`, args: ["x"], interval: 1000 });
-    await bench.clock.advance(500);
-    assert.equal(bench.commands.length, 64);
-    assert.match((await bench.once({ http: "http://web/" })) ?? "", /^c passing/);
-    await bench.once({ args: ["replaced while it waits"] });
-    await bench.once({ osService: "cron" });
-    assert.deepEqual([bench.commands.length, bench.gauges.get("checks.waiting")], [64, 7]);
-    for (const end of ends.splice(0, 3)) end();
+    let end = (): void => {};
+    bench.script = () =>
+      new Promise((resolve) => {
+        end = () => resolve({ kind: "timeout", output: utf8("stuck"), outputBytesTotal: 5 });
+      });
+    await bench.once({ args: ["x"] });
+    bench.commands[0]?.onOverdue?.(utf8("stuck"), 5);
+    await bench.clock.advance(600_000);
+    assert.deepEqual([bench.commands.length, bench.results.length], [1, 1]);
+    assert.match(bench.results[0] ?? "", /^c critical Timed out.*stuck$/s);
+
+    end();
     await settle();
-    assert.equal(bench.commands.length, 67);
-    bench.runner.stop();
+    await bench.clock.advance(1000);
+    assert.equal(bench.commands.length, 2);
   });
 });
 
@@ -402,23 +408,70 @@ describe("ChecksDriver", () => {
     ]);
   });
 
-  it("ChecksDriver runs at most 256 checks at a time, and skips a waiting check that was removed", async () => {
+  it("ChecksDriver keeps the interval of healthy checks while a thousand others hang", async () => {
     const bench = new Bench();
-    const ends: (() => void)[] = [];
-    bench.http = () => new Promise((resolve) => ends.push(() => resolve(response(200, "OK", ""))));
-    for (let at = 0; at < 256; at++) bench.add({ id: `c${at}`, http: "http://web/", interval: 1000 });
+    bench.dial = () => new Promise(() => {});
+    bench.script = async ({ argv }) => (String(argv) === "hang" ? new Promise(() => {}) : exited(0, ""));
+    for (let at = 0; at < 500; at++) {
+      bench.add({ id: `tcp${at}`, tcp: "dead:80", interval: 1000 });
+      bench.add({ id: `script${at}`, args: ["hang"], interval: 1000 });
+    }
     await bench.clock.advance(500);
-    for (const id of ["first", "second", "third"]) await bench.once({ id, http: `http://${id}/` });
-    for (const id of ["first", "c0"]) bench.runner.remove(id);
-    assert.deepEqual([bench.requests.length, bench.gauges.get("checks.waiting")], [256, 2]);
-    assert.equal(bench.requests.filter(({ cancel }) => cancel?.aborted).length, 1);
-    ends[0]?.();
-    await settle();
-    assert.deepEqual(
-      bench.requests.slice(256).map(({ url }) => url),
-      ["http://second/"],
-    );
+
+    bench.add({ id: "web", http: "http://web/", interval: 1000 });
+    bench.add({ id: "db", args: ["ping"], interval: 1000 });
+    await bench.clock.advance(5000);
+    assert.equal(bench.results.filter((result) => result.includes(" passing ")).length, 10);
   });
+
+  it("ChecksDriver starts many due checks in turns, each with its whole timeout, except those removed meanwhile", async () => {
+    const soon: (() => void)[] = [];
+    const clock = Object.assign(new VirtualClock(), { soon: (fire: () => void) => soon.push(fire) });
+    const bench = new Bench({ clock });
+    bench.http = async () => {
+      await undefined;
+      clock.skip(1);
+      return response(200, "OK", "");
+    };
+    for (let at = 0; at < 100; at++) bench.add({ id: `c${at}`, http: `c${at}`, interval: 600_000 });
+    await clock.advance(300_000);
+    assert.ok(bench.requests.length < 20);
+    assert.equal(bench.gauges.get("checks.waiting"), 100 - bench.requests.length);
+
+    assert.ok(bench.requests.every(({ url }) => url !== "c50"));
+    bench.runner.remove("c50");
+    await clock.advance(60_000);
+    for (const fire of soon) {
+      fire();
+      await settle();
+    }
+    assert.deepEqual([bench.requests.length, bench.results.length, bench.gauges.get("checks.waiting")], [99, 99, 0]);
+    assert.ok(bench.requests.every(({ timeout }) => timeout === 10_000));
+  });
+
+  it("a script check that may have waited for a process is overdue only after twice its timeout", async () => {
+    const bench = new Bench({ isShortOfResources: () => true });
+    bench.script = () => new Promise(() => {});
+    await bench.once({ args: ["x"] });
+    await bench.clock.advance(60_000);
+    assert.deepEqual(bench.results, []);
+    await bench.clock.advance(5000);
+    assert.deepEqual(bench.results, ["c critical Timed out (30s) running check"]);
+  });
+
+  for (const [outcome, isShort, failsAfter, expected] of [
+    ["keeps its status if it times out during a shortage of descriptors", true, 10_000, []],
+    ["fails if it is refused during a shortage of descriptors", true, 1, ["c critical failed"]],
+    ["fails if it times out without a shortage of descriptors", false, 10_000, ["c critical failed"]],
+  ] as const)
+    it(`a passing check ${outcome}`, async () => {
+      const bench = new Bench({ isShortOfResources: () => isShort });
+      bench.setLocal({ checkId: "c", status: "passing" });
+      bench.http = () => new Promise((_, reject) => bench.clock.after(failsAfter, () => reject(new Error("failed"))));
+      await bench.once({ http: "http://web/" });
+      await bench.clock.advance(failsAfter);
+      assert.deepEqual(bench.results, expected);
+    });
 
   it("ChecksDriver.update ends a run only if the definition has changed", async () => {
     const bench = new Bench();
