@@ -6,7 +6,7 @@
  * The runtimes' own lookup calls the system's resolver, which blocks a thread for each name. There
  * are four such threads, and files need them, too. So a few names that no server answers for would
  * stop everything else. Here, a name without an answer costs nobody else anything: lookups run
- * side by side, and if there are too many, the one that has waited longest gives up.
+ * side by side, one for each name, and each ends within the timeouts of /etc/resolv.conf.
  */
 
 import { unlessCancelled } from "../errors/cancellation.ts";
@@ -42,8 +42,6 @@ export interface DnsResolverOptions extends DnsRuntimePorts {
   readonly systemLookup?: (name: string) => Promise<readonly string[]>;
 }
 
-/** How many names are looked up at the same time. Each may need two sockets. */
-export const concurrentLookupsMax = 128;
 /** How long a file is used before it is read again. */
 const fileAge: Millis = 5_000;
 /**
@@ -54,11 +52,6 @@ const otherFamilyTimeout: Millis = 300;
 /** A server that did not answer is asked last for this time. */
 const silenceRemembered: Millis = 30_000;
 
-interface Lookup {
-  readonly cancelSource: CancelSource;
-  readonly found: Promise<readonly string[]>;
-}
-
 /**
  * Resolves host names and SRV records, by the machine's hosts file and DNS servers unless the
  * options name other servers. A failed lookup rejects with an {@link AgentError}.
@@ -68,8 +61,8 @@ export class DnsResolver {
   readonly #hosts: MachineFile<Hosts>;
   readonly #settings: MachineFile<ResolverSettings>;
   readonly #services: MachineFile<ServicePorts>;
-  /** In the order in which they began. All who ask for the same name wait for one lookup. */
-  readonly #lookups = new Map<string, Lookup>();
+  /** All who ask for the same name wait for one lookup. */
+  readonly #lookups = new Map<string, Promise<readonly string[]>>();
   /** When a server last left a question without an answer. */
   readonly #silentSince = new Map<string, Millis>();
   #rotation = 0;
@@ -116,59 +109,45 @@ export class DnsResolver {
       const reply = await this.#queryServers(fullName, dnsRecordTypes.SRV, settings, cancel);
       if ("answers" in reply && reply.answers.some(({ kind }) => kind === "srv")) return reply;
       failure = "reason" in reply ? reply : noSuchHost(settings.servers[0]);
-      if (codeOf(failure.reason) === "timeout") break;
+      if (endsSearch(failure)) break;
     }
     throw lookupFailed(name, failure);
   }
 
   #sharedLookup(name: string, key: string): Promise<readonly string[]> {
     const known = this.#lookups.get(key);
-    if (known !== undefined) return known.found;
-    const [oldest] = this.#lookups.values();
-    if (oldest !== undefined && this.#lookups.size >= concurrentLookupsMax)
-      oldest.cancelSource.abort(
-        new AgentError("timeout", { message: `aborted, because ${concurrentLookupsMax} other DNS lookups are pending` }),
-      );
-    const cancelSource = new CancelSource();
-    const { systemLookup } = this.#dependencies;
-    const found = (
-      systemLookup === undefined ? this.#lookUp(name, cancelSource) : unlessCancelled(systemLookup(name), cancelSource)
-    ).finally(() => {
-      if (this.#lookups.get(key)?.cancelSource === cancelSource) this.#lookups.delete(key);
-    });
-    this.#lookups.set(key, { cancelSource, found });
+    if (known !== undefined) return known;
+
+    const lookup = this.#dependencies.systemLookup?.(name) ?? this.#lookUp(name);
+    const found = lookup.finally(() => this.#lookups.delete(key));
+    this.#lookups.set(key, found);
     return found;
   }
 
-  async #lookUp(name: string, cancelSource: CancelSource): Promise<readonly string[]> {
+  async #lookUp(name: string): Promise<readonly string[]> {
     const settings = await this.#settings.now();
     let failure = noSuchHost();
     for (const fullName of isDomainName(name) ? searchCandidates(name, settings) : []) {
-      const outcome = await this.#bothFamilies(fullName, settings, cancelSource);
+      const outcome = await this.#bothFamilies(fullName, settings);
       if (outcome.addresses.length > 0) return outcome.addresses;
       failure = outcome.failure ?? noSuchHost(settings.servers[0]);
-      // Servers that do not answer will not answer for a longer name either.
-      if (cancelSource.aborted || codeOf(failure.reason) === "timeout") break;
+      if (endsSearch(failure)) break;
     }
-    throw lookupFailed(name, cancelSource.aborted ? { server: undefined, reason: cancelSource.reason } : failure);
+    throw lookupFailed(name, failure);
   }
 
   /** Asks for addresses of both families at the same time. Never rejects. */
   #bothFamilies(
     name: string,
     settings: ResolverSettings,
-    cancelSource: CancelSource,
   ): Promise<{ readonly addresses: readonly string[]; readonly failure: Failure | undefined }> {
     return new Promise((resolve) => {
       const stop = new CancelSource();
-      const onEnd = (): void => stop.abort(cancelSource.reason);
-      cancelSource.addEventListener("abort", onEnd);
       const found: (readonly string[] | undefined)[] = [undefined, undefined];
       let failure: Failure | undefined;
       let timer: Timer | undefined;
       const finish = (): void => {
         timer?.cancel();
-        cancelSource.removeEventListener("abort", onEnd);
         stop.abort(new AgentError("cancelled", { message: "the lookup for the other address family finished first" }));
         resolve({ addresses: found.flatMap((addresses) => addresses ?? []), failure });
       };
@@ -182,7 +161,6 @@ export class DnsResolver {
           else if ((found[at]?.length ?? 0) > 0) timer = this.#dependencies.clock.after(otherFamilyTimeout, finish);
         });
       });
-      if (cancelSource.aborted) onEnd();
     });
   }
 
@@ -197,8 +175,10 @@ export class DnsResolver {
       for (const server of servers) {
         if (cancel.aborted) return { server: undefined, reason: cancel.reason };
         const request = { to: server, query, questionEnd: query.length, transport: "either", timeout, cancel } as const;
-        const reply = await queryServer(this.#dependencies, request).catch(() => undefined);
-        if (reply === undefined) {
+        const reply = await queryServer(this.#dependencies, request).catch((reason: unknown) => ({ reason }));
+        if ("reason" in reply) {
+          // The query was never sent, so the server is not to blame.
+          if (codeOf(reply.reason) === "exhausted") return { server: undefined, reason: reply.reason };
           failure = { server, reason: cancel.aborted ? cancel.reason : new AgentError("timeout", { message: "i/o timeout" }) };
           if (!cancel.aborted) this.#silentSince.set(server.host, this.#dependencies.clock.monotonic());
           continue;
@@ -252,6 +232,12 @@ interface Failure {
 }
 
 const rcodes = { success: 0, nameError: 3 } as const;
+
+/** After these failures, a query with the next search domain would fail in the same way. */
+function endsSearch({ reason }: Failure): boolean {
+  const code = codeOf(reason);
+  return code === "timeout" || code === "exhausted";
+}
 
 function lookupFailed(name: string, { server, reason }: Failure): AgentError {
   const where = server === undefined ? "" : ` on ${formatAddress(server)}`;

@@ -1,9 +1,11 @@
 /** Calls the zones that plugins have added, within limits on time and concurrency. */
 
 import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
-import type { Clock, Metrics } from "../../core/ports/mod.ts";
+import { RefusalLog } from "../../core/limits/refusal-log.ts";
+import type { Clock, Logger, Metrics } from "../../core/ports/mod.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import type { WarningSink } from "../../core/warnings/warnings.ts";
 import type { ZoneExtension } from "./extension.ts";
 import { recordTypeName } from "./message.ts";
 import { endsWith, splitName, type Zones, zoneOf } from "./names.ts";
@@ -31,15 +33,19 @@ interface ZoneQuestion {
 interface ZonePorts {
   readonly clock: Clock;
   readonly metrics: Metrics;
+  readonly logger: Logger;
+  readonly warnings?: WarningSink | undefined;
 }
 
 export class PluginZones {
   readonly #ports: ZonePorts;
+  readonly #refusals: RefusalLog;
   /** The longest domain comes first. */
   readonly #zones: readonly PluginZone[];
 
   constructor(extensions: readonly ZoneExtension[], ports: ZonePorts) {
     this.#ports = ports;
+    this.#refusals = new RefusalLog(ports.clock, ports.logger, ports.warnings);
     this.#zones = extensions
       .map((extension) => ({ extension, labels: splitName(extension.domain), lookups: new FairSemaphore(lookupsMax) }))
       .sort((left, right) => right.labels.length - left.labels.length);
@@ -58,6 +64,8 @@ export class PluginZones {
     const { extension, lookups } = zone;
     if (!extension.isAvailable()) return "failed";
     if (!lookups.take(question.host)) {
+      const fields = { zone: extension.domain, client: question.host };
+      this.#refusals.log("Refusing DNS queries, because too many wait for a plugin", fields, "queries to a plugin's zone");
       this.#ports.metrics.counter("dns.zone_lookups_refused").add(1);
       return "failed";
     }

@@ -6,7 +6,9 @@ import { type DnsRequest, type DnsRuntimePorts, queryServer } from "../../core/d
 import { copyBytes, encodeDnsQuery } from "../../core/dns/packets.ts";
 import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
+import { descriptorsAssumed } from "../../core/limits/descriptors.ts";
 import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
+import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import { type Clock, type Logger, type Metrics, type Random, type Streams, shuffle } from "../../core/ports/mod.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
@@ -20,8 +22,8 @@ import type { QuerySender } from "./size.ts";
 import { recursorFailing } from "./warnings.ts";
 
 /**
- * How many requests to recursors may be in progress, of which one client can cause half. Further
- * questions are answered with SERVFAIL at once.
+ * How many requests to one recursor may be in progress, of which one client can cause half. Further
+ * queries go to the next recursor at once, so a silent one takes no slots from the others.
  */
 const exchangesMax = 512;
 /** Names in the catalog are resolved for nobody in particular. */
@@ -33,15 +35,18 @@ export interface RecursorPorts extends DnsRuntimePorts {
   readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   readonly random: Random;
+  readonly descriptorsMax: number | undefined;
 }
 
 export class Recursors {
   readonly #ports: RecursorPorts;
-  readonly #exchanges = new FairSemaphore(exchangesMax);
+  readonly #exchanges = new Map<string, FairSemaphore>();
+  readonly #refusals: RefusalLog;
   readonly #names: RecursorNames;
 
   constructor(ports: RecursorPorts) {
     this.#ports = ports;
+    this.#refusals = new RefusalLog(ports.clock, ports.logger, ports.warnings);
     this.#names = new RecursorNames(ports);
   }
 
@@ -103,6 +108,17 @@ export class Recursors {
     return config.dns.recursorStrategy === "random" ? shuffle(this.#ports.random, [...recursors]) : recursors;
   }
 
+  #exchangesWith(recursor: string, { recursors }: Settings): FairSemaphore {
+    const known = this.#exchanges.get(recursor);
+    if (known !== undefined) return known;
+
+    // Each request has its own socket. All recursors together get at most half of the descriptors.
+    const { descriptorsMax = descriptorsAssumed } = this.#ports;
+    const exchanges = new FairSemaphore(Math.min(exchangesMax, descriptorsMax / 2 / recursors.length));
+    this.#exchanges.set(recursor, exchanges);
+    return exchanges;
+  }
+
   /** Sends one request to one recursor. Logs a failure and returns undefined. */
   async #exchange(
     to: Address,
@@ -110,11 +126,17 @@ export class Recursors {
     request: Pick<DnsRequest, "query" | "questionEnd" | "transport">,
     settings: Settings,
   ): Promise<Bytes | undefined> {
-    if (!this.#exchanges.take(client)) {
+    const recursor = formatAddress(to);
+    const exchanges = this.#exchangesWith(recursor, settings);
+    if (!exchanges.take(client)) {
+      this.#refusals.log(
+        "Skipping a recursor, because too many queries wait for it",
+        { recursor, client },
+        "queries to a recursor",
+      );
       this.#ports.metrics.counter("dns.recursions_refused").add(1);
       return undefined;
     }
-    const recursor = formatAddress(to);
     try {
       const timeout = settings.config.dns.recursorTimeout;
       const host = await this.#names.addressOf(to.host, timeout);
@@ -126,7 +148,7 @@ export class Recursors {
       this.#ports.warnings?.raise(recursorFailing, `The recursor ${recursor} fails: ${messageOf(error)}`, recursor);
       return undefined;
     } finally {
-      this.#exchanges.leave(client);
+      exchanges.leave(client);
     }
   }
 }

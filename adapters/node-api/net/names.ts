@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { DnsResolver, type DnsResolverOptions } from "../../../core/dns/names.ts";
 import { AgentError } from "../../../core/errors/errors.ts";
+import { pauseAwareClock } from "../../../core/ports/clock.ts";
 import type { Host } from "../../../core/ports/host.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { isGranted } from "../system/permissions.ts";
@@ -31,9 +32,11 @@ export function createDnsResolver(
   };
   return new DnsResolver({
     ...dependencies,
+    // After a pause, a response may be waiting in its socket.
+    clock: pauseAwareClock(dependencies.clock),
     host,
     readText: dependencies.host.platform === "win32" ? readTextOnWindows : readText,
-    ...(usesSystemResolver ? { systemLookup: new SystemResolver().resolve } : {}),
+    ...(usesSystemResolver ? { systemLookup: queueLookups(lookUp) } : {}),
   });
 }
 
@@ -45,15 +48,21 @@ async function readTextOnWindows(path: string): Promise<string | undefined> {
   return servers.map((server) => `nameserver ${server}\n`).join("");
 }
 
-/** Runs a few system lookups at a time, and queues the others. */
-class SystemResolver {
-  #last: Promise<unknown>[] = Array.from({ length: systemLookupsMax }, () => Promise.resolve());
+type Lookup = (name: string) => Promise<readonly string[]>;
 
-  readonly resolve = (name: string): Promise<readonly string[]> => {
-    const [line = Promise.resolve(), ...others] = this.#last;
-    const found = line.then(() => lookUp(name));
-    this.#last = [...others, found.catch(() => {})];
-    return found;
+/** Runs a few lookups at a time. The others share one queue, so that they can pass a slow one. */
+export function queueLookups(lookup: Lookup): Lookup {
+  const waiting: (() => void)[] = [];
+  let unfinished = 0;
+  return async (name) => {
+    unfinished++;
+    if (unfinished > systemLookupsMax) await new Promise<void>((resolve) => waiting.push(resolve));
+    try {
+      return await lookup(name);
+    } finally {
+      unfinished--;
+      waiting.shift()?.();
+    }
   };
 }
 

@@ -1,7 +1,7 @@
 import dnsPacket from "dns-packet";
 import { readFrame, writeFrame } from "../../../core/dns/frames.ts";
-import { concurrentLookupsMax, DnsResolver } from "../../../core/dns/names.ts";
-import { messageOf } from "../../../core/errors/errors.ts";
+import { DnsResolver } from "../../../core/dns/names.ts";
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import type { Bytes } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualWorld } from "../../support/virtual.ts";
@@ -19,6 +19,7 @@ function machine(
     readonly resolv?: string;
     readonly servers?: Readonly<Record<string, Zone>>;
     readonly addresses?: readonly string[];
+    readonly bindError?: Error;
   } = {},
 ) {
   const world = new VirtualWorld();
@@ -56,7 +57,7 @@ function machine(
   const names = new DnsResolver({
     clock: world.clock,
     crypto: { randomBytes: (length) => new Uint8Array(length).fill(7) },
-    datagrams: world.datagrams(),
+    datagrams: options.bindError === undefined ? world.datagrams() : { bind: () => Promise.reject(options.bindError) },
     streams: world.streams("10.0.0.1"),
     readText: async (path) => files.get(path),
     host: {
@@ -136,12 +137,26 @@ describe("the host name resolver", () => {
       servers: { "9.9.9.9": (name, type) => (name !== "web.example" ? "silence" : type === "A" ? ["10.0.0.5"] : []) },
     });
     await ready;
-    const lost = Array.from({ length: 3 * concurrentLookupsMax }, (_, at) =>
-      names.resolve(`gone${at}.example`).then(String, messageOf),
-    );
+    for (let at = 0; at < 400; at++) names.resolve(`gone${at}.example`).catch(() => {});
     const [found, time] = await resolve("web.example");
     assert.deepEqual([found, time < 100], ["10.0.0.5", true]);
-    assert.match((await lost[0]) ?? "", /^lookup gone0\.example: aborted, because \d+ other DNS lookups are pending$/);
+  });
+
+  it("the host name resolver completes hundreds of concurrent lookups while the first name server is silent", async () => {
+    const { names, resolve, ready } = machine({
+      resolv: "nameserver 9.9.9.8\nnameserver 9.9.9.9",
+      servers: { "9.9.9.9": (_, type) => (type === "A" ? ["10.0.0.5"] : []) },
+    });
+    await ready;
+    const found = Array.from({ length: 300 }, (_, at) => names.resolve(`host${at}.example`).then(String, messageOf));
+    await resolve("web.example");
+    await resolve("db.example");
+    assert.deepEqual(new Set(await Promise.all(found)), new Set(["10.0.0.5"]));
+  });
+
+  it("the host name resolver reports a lack of sockets as such, and not as a silent name server", async () => {
+    const { names } = machine({ bindError: new AgentError("exhausted", { message: "too many open files" }) });
+    await assert.rejects(names.resolve("web.example"), { code: "exhausted", message: "lookup web.example: too many open files" });
   });
 
   it("the host name resolver fails over from a silent name server and tries it last afterwards", async () => {

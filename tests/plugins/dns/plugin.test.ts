@@ -543,6 +543,14 @@ describe("DNS recursion", () => {
     assert.deepEqual(printReply(bench.datagrams.sent[1]?.payload as Bytes), ["NOERROR tc rd ra 29 bytes"]);
   });
 
+  it("DNS recursion uses the second recursor at once when too many queries wait for the first", async () => {
+    const { bench, port } = await queryRecursors(["9.9.9.8", "9.9.9.9"]);
+    for (let at = 0; at < 300; at++) bench.datagrams.deliver(port, client, encodeQuery(`n${at}.example.com`, "A"));
+    await settle();
+    const countSentTo = (host: string): number => bench.datagrams.sent.filter(({ to }) => to.host === host).length;
+    assert.deepEqual(["9.9.9.8", "9.9.9.9", client.host].map(countSentTo), [256, 44, 0]);
+  });
+
   it("DNS recursion returns SERVFAIL beyond 256 pending queries of one client, but not to other clients", async () => {
     const { bench, port } = await queryRecursors(["9.9.9.9"]);
     for (let at = 0; at < 257; at++) bench.datagrams.deliver(port, client, encodeQuery(`n${at}.example.com`, "A"));
