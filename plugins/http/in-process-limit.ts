@@ -32,9 +32,8 @@ export class InProcessLimit {
     if (this.#waiting >= inProcessBlockingQueriesMax) {
       this.#refusals.log(
         "Refusing blocking queries from inside the process, because too many wait. No setting raises this limit",
-        {
-          limit: inProcessBlockingQueriesMax,
-        },
+        { limit: inProcessBlockingQueriesMax },
+        "blocking queries in the process",
       );
       return tooMany;
     }

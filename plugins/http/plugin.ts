@@ -65,7 +65,7 @@ class HttpService implements Lifecycle {
 
   constructor(context: InternalContext<undefined>) {
     this.#context = context;
-    this.#inProcessLimit = new InProcessLimit(new RefusalLog(context.runtime.clock, context.logger));
+    this.#inProcessLimit = new InProcessLimit(new RefusalLog(context.runtime.clock, context.logger, context.agent.warnings));
     context.extend(inProcessHttpApiPoint, {
       send: (request) => this.#send(request),
       fetch: async (request, from = inProcessAddress) => this.#runningApp().fetch(request, from, this.#handleInProcess),

@@ -189,7 +189,7 @@ function createStores(options: RoleOptions, logger: Logger, consensus: Consensus
   const { catalog, raft, budget, disk, requests, datacenters, storeMetrics } = consensus;
   const meta = (index: LogIndex) => store.meta(index);
   const watchMemory = () => budget.watchGrowth();
-  const refusals = new RefusalLog(clock, logger);
+  const refusals = new RefusalLog(clock, logger, options.warnings);
   const queryCache = createQueryCache({
     watchMemory,
     refusals,

@@ -230,9 +230,8 @@ export class LeaderForwarder {
   #hold(deadline: Millis, pause: Millis | undefined, cancel: Cancel | undefined): Promise<void> {
     if (cancel?.aborted === true) return Promise.reject(cancelledError());
     if (this.#held.size >= heldMax) {
-      this.#options.refusals?.log("Refusing requests, because too many wait for a leader. No setting raises this limit", {
-        limit: heldMax,
-      });
+      const message = "Refusing requests, because too many wait for a leader. No setting raises this limit";
+      this.#options.refusals?.log(message, { limit: heldMax }, "requests that wait for a leader");
       return Promise.reject(tooManyHeldError);
     }
     const { clock } = this.#options;

@@ -106,7 +106,7 @@ export class LargeReadQueue {
       if (job === undefined || job.follower?.changed === true) {
         const kind = latest === Number.NEGATIVE_INFINITY ? "reads" : "watches";
         if (this.#counts[kind] >= jobsMax[kind]) {
-          this.#options.refusals?.log(largeReadsRefusal, { limit: jobsMax[kind] });
+          this.#options.refusals?.log(largeReadsRefusal, { limit: jobsMax[kind] }, "large reads");
           throw new AgentError("rate-limited", {
             message: `Too many large queries: ${jobsMax[kind]} are already in progress`,
           });

@@ -75,7 +75,7 @@ export class ResultStreams {
     if (this.#count < streamsMax) return void this.#count++;
     const message = `Too many large responses are being sent: ${streamsMax}, and ${this.#waiting.size} wait`;
     if (this.#waiting.size >= waitingMax) {
-      this.#options.refusals?.log(largeReadsRefusal, { limit: waitingMax });
+      this.#options.refusals?.log(largeReadsRefusal, { limit: waitingMax }, "large reads");
       throw new AgentError("rate-limited", { message });
     }
     let wake = (): void => {};

@@ -44,7 +44,7 @@ describe("LeaderForwarder", () => {
         isSuperseded: () => false,
       },
       currentConfig: () => ({ rpcHoldTimeout: 7000 }) as AgentConfig,
-      refusals: { log: (message) => logged.push(message) > 0 },
+      refusals: { log: (message, _, limit) => logged.push(`${limit}: ${message}`) > 0 },
     });
     const send = () =>
       forwarder.forward({
@@ -55,7 +55,7 @@ describe("LeaderForwarder", () => {
       });
     const held = Promise.allSettled(Array.from({ length: heldMax }, send));
     await assert.rejects(send(), { code: "no-leader" });
-    assert.match(logged.join(), /too many wait for a leader/);
+    assert.match(logged.join(), /^requests that wait for a leader: .*too many wait for a leader/);
     forwarder.stop();
     await held;
   });
