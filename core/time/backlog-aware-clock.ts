@@ -3,8 +3,14 @@ import { type Clock, missedDeadlineCutoff, pauseAwareClock, runSoon } from "../p
 import type { Millis } from "../types/ids.ts";
 
 /** A backlog delays a timer by at most this time, so that a flood cannot suspend expiry. */
-export const backlogDelayMax: Millis = 10_000;
-const pollInterval: Millis = 20;
+const backlogDelayMax: Millis = 10_000;
+/** How often a timer that waits for the backlog looks at it again. */
+export const backlogPollInterval: Millis = 20;
+
+/** Returns the latest deadline of a TTL whose renewal cannot be in the scheduler's queues. */
+export function backlogCutoff(clock: Clock): Millis {
+  return Math.max(backlogSince(clock), clock.monotonic() - backlogDelayMax);
+}
 
 /**
  * Returns a pause-aware clock for TTLs. Its timers also wait for the requests that arrived before
@@ -12,19 +18,17 @@ const pollInterval: Millis = 20;
  */
 export function backlogAwareClock(clock: Clock): Clock {
   const wrapped = pauseAwareClock(clock);
-  const handledUntil = (): Millis => Math.max(backlogSince(clock), clock.monotonic() - backlogDelayMax);
-
   return {
     wrapped,
     monotonic: () => clock.monotonic(),
     wall: () => clock.wall(),
     soon: (fire) => runSoon(clock, fire),
-    readUntil: () => Math.min(missedDeadlineCutoff(wrapped), handledUntil()),
+    readUntil: () => Math.min(missedDeadlineCutoff(wrapped), backlogCutoff(clock)),
     after(delay, fire) {
       const deadline = clock.monotonic() + delay;
       const fireIfHandled = (): void => {
-        if (handledUntil() >= deadline) fire();
-        else timer = clock.after(pollInterval, fireIfHandled);
+        if (backlogCutoff(clock) >= deadline) fire();
+        else timer = clock.after(backlogPollInterval, fireIfHandled);
       };
       let timer = wrapped.after(delay, fireIfHandled);
       return { cancel: () => timer.cancel() };

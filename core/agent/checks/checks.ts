@@ -29,14 +29,18 @@ import type { Machine } from "../../machine.ts";
 import type { CheckOutcome } from "../../plugin/check-types.ts";
 import { type Random, randomBetween } from "../../ports/random.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";
+import { backlogPollInterval } from "../../time/backlog-aware-clock.ts";
 import type { Millis } from "../../types/ids.ts";
 import { ttlExpiredOutput } from "./output.ts";
 import type { CheckTimerState, PersistedStatus } from "./persisted-status.ts";
 import { type CheckPlan, intervalMin } from "./plan.ts";
 
 export type ChecksMachineInput =
-  /** Handles the deadlines up to `until`, by default all that have passed. */
-  | { readonly kind: "wake"; readonly until?: Millis }
+  /**
+   * Handles the deadlines up to `until`, by default all that have passed. A TTL that ended after
+   * `ttlsUntil` is examined again shortly.
+   */
+  | { readonly kind: "wake"; readonly until?: Millis; readonly ttlsUntil?: Millis }
   /** Replaces a check with the same ID. */
   | { readonly kind: "add"; readonly plan: CheckPlan }
   /** Like "add", but the new check keeps the timers and result counts of the replaced one. */
@@ -120,6 +124,9 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
   readonly #random: Random;
   readonly #entries = new Map<string, Entry>();
   readonly #due = new Heap<Entry>((left, right) => left.at < right.at);
+  /** These are apart from `#due`, because a backlog of requests delays only them. */
+  readonly #ttls = new Heap<Entry>((left, right) => left.at < right.at);
+  #ttlsDelayedUntil: Millis = Number.NEGATIVE_INFINITY;
   /** The checks whose runs the driver has not taken yet. */
   readonly #waiting = new Set<Entry>();
   readonly #byRun = new Map<number, Entry>();
@@ -134,7 +141,8 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
   }
 
   get wakeAt(): Millis {
-    return Math.min(this.#due.peek()?.at ?? Number.POSITIVE_INFINITY, this.#reapAt);
+    const expiry = Math.max(this.#ttls.peek()?.at ?? Number.POSITIVE_INFINITY, this.#ttlsDelayedUntil);
+    return Math.min(this.#due.peek()?.at ?? Number.POSITIVE_INFINITY, expiry, this.#reapAt);
   }
 
   get hasAliases(): boolean {
@@ -178,7 +186,7 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
   step(now: Millis, input: ChecksMachineInput): void {
     switch (input.kind) {
       case "wake":
-        this.#wake(now, Math.min(now, input.until ?? now));
+        this.#wake(now, Math.min(now, input.until ?? now), input.ttlsUntil ?? now);
         break;
       case "add":
         this.#remove(input.plan.id);
@@ -280,14 +288,14 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
     Object.assign(entry, { failuresInARow, lastRun, lastOutput }, lastRun === undefined ? {} : { successes, failures });
     if (plan.kind !== "ttl" || old.plan.kind !== "ttl") this.#schedule(entry, Math.min(entry.at, old.at));
     else if (wasScheduled) this.#schedule(entry, old.at - old.plan.ttl + plan.ttl);
-    else this.#due.remove(entry);
+    else this.#heapOf(entry).remove(entry);
   }
 
   #remove(id: string): void {
     const entry = this.#entries.get(id);
     if (entry === undefined) return;
     this.#entries.delete(id);
-    this.#due.remove(entry);
+    this.#heapOf(entry).remove(entry);
     if (entry.plan.kind === "alias") this.#aliases--;
     if (entry.run === 0) return;
     this.#byRun.delete(entry.run);
@@ -301,13 +309,21 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
     this.#schedule(entry, Math.min(entry.at, earliest));
   }
 
-  #wake(now: Millis, until: Millis): void {
+  #wake(now: Millis, until: Millis, ttlsUntil: Millis): void {
     for (let entry = this.#due.peek(); entry !== undefined && entry.at <= until; entry = this.#due.peek()) {
-      this.#due.remove(entry);
-      if (entry.plan.kind === "ttl")
-        this.#report(now, entry, "missed", { status: "critical", output: ttlExpiredOutput(entry.lastOutput) });
-      else this.#queue(entry);
+      this.#due.pop();
+      this.#queue(entry);
     }
+
+    for (let entry = this.#ttls.peek(); entry !== undefined && entry.at <= until; entry = this.#ttls.peek()) {
+      if (entry.at > ttlsUntil) {
+        this.#ttlsDelayedUntil = now + backlogPollInterval;
+        break;
+      }
+      this.#ttls.pop();
+      this.#report(now, entry, "missed", { status: "critical", output: ttlExpiredOutput(entry.lastOutput) });
+    }
+
     if (this.#reapAt <= until) this.#reap(until);
   }
 
@@ -375,7 +391,7 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
       this.#schedule(entry, Math.max(now, Math.min(persistedStatus.nextRun, now + entry.plan.interval)));
     }
     if (entry.plan.kind !== "ttl") return;
-    if (expires === undefined) this.#due.remove(entry);
+    if (expires === undefined) this.#heapOf(entry).remove(entry);
     else this.#schedule(entry, Math.min(expires, now + entry.plan.ttl));
   }
 
@@ -405,9 +421,13 @@ export class ChecksMachine implements Machine<ChecksMachineInput> {
   }
 
   #schedule(entry: Entry, at: Millis): void {
-    this.#due.remove(entry);
+    this.#heapOf(entry).remove(entry);
     entry.at = at;
-    this.#due.push(entry);
+    this.#heapOf(entry).push(entry);
+  }
+
+  #heapOf({ plan }: Entry): Heap<Entry> {
+    return plan.kind === "ttl" ? this.#ttls : this.#due;
   }
 }
 

@@ -11,6 +11,7 @@ import { Turns } from "../../limits/turns.ts";
 import type { CheckOutcome } from "../../plugin/check-types.ts";
 import { missedDeadlineCutoff } from "../../ports/clock.ts";
 import type { Alarms, Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
+import { backlogCutoff } from "../../time/backlog-aware-clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../types/ids.ts";
 import { NameMap, sameName } from "../../values/names.ts";
@@ -190,9 +191,10 @@ export class ChecksDriver {
     return this.#sessionChecks.ids;
   }
 
-  /** After the process was paused, updates of TTL checks may still be unread in the sockets. */
+  /** Updates of TTL checks may still be in the sockets after a pause, or in a queue under load. */
   #wake(): ChecksMachineInput {
-    return { kind: "wake", until: missedDeadlineCutoff(this.#options.clock) };
+    const { clock } = this.#options;
+    return { kind: "wake", until: missedDeadlineCutoff(clock), ttlsUntil: backlogCutoff(clock) };
   }
 
   #keep(id: string): void {
@@ -362,7 +364,7 @@ export class ChecksDriver {
   /** Thousands of checks can be due at once, for example after the process was paused. */
   async #startInTurns(): Promise<void> {
     this.#isStarting = true;
-    const turns = new Turns(this.#options.clock);
+    const turns = new Turns(this.#options.clock, "normal");
     for (const [id, start] of this.#unstarted) {
       this.#unstarted.delete(id);
       this.#waiting.set(this.#unstarted.size);

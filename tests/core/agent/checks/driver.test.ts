@@ -2,6 +2,7 @@ import type { LocalService } from "../../../../core/api/local.ts";
 import type { NodeInfo } from "../../../../core/catalog/model/records.ts";
 import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
 import { AgentError } from "../../../../core/errors/errors.ts";
+import { WorkQueue } from "../../../../core/limits/scheduler.ts";
 import type { ProcessResult } from "../../../../core/ports/mod.ts";
 import { utf8 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -231,6 +232,19 @@ describe("a TTL check", () => {
     await bench.clock.advance(2000);
     const said = "TTL expired (last output before timeout follows): 0123456789 ... (captured 10 of 16 bytes)";
     assert.equal(bench.results.at(-1), `c critical ${said}`);
+  });
+
+  it("a TTL check expires up to 10 s late while earlier requests are queued, and other checks run on time", async () => {
+    const bench = new Bench();
+    bench.add({ id: "c", ttl: 2000 });
+    bench.add({ id: "web", http: "http://127.0.0.1/", interval: 1000 });
+    void new WorkQueue(bench.clock, "normal", { throttledUntil: () => 60_000 }).next();
+    const hasExpired = () => bench.results.includes("c critical TTL expired");
+    await bench.clock.advance(11_900);
+    assert.equal(hasExpired(), false);
+    assert.ok(bench.requests.length >= 11, `${bench.requests.length} runs`);
+    await bench.clock.advance(200);
+    assert.equal(hasExpired(), true);
   });
 
   it("ChecksDriver.updateTtl returns false for a non-TTL or unknown check", () => {
