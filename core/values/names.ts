@@ -17,6 +17,7 @@ const loneSurrogate = /\p{Cs}/gu;
  */
 const capitals =
   /[A-Z\u00c0-\u024e\u0370-\u0556\u10a0-\u10c5\u10c7\u10cd\u13a0-\u13f5\u1c90-\u1cba\u1cbd-\u1cbf\u1e00-\u1ffc\u2126-\u2183\u24b6-\u24cf\u2c00-\u2cf2\ua640-\ua69a\ua722-\ua7c9\ua7d0\ua7d6\ua7d8\ua7f5\uff21-\uff3a\u{10400}-\u{10427}\u{104b0}-\u{104d3}\u{10570}-\u{10595}\u{10c80}-\u{10cb2}\u{118a0}-\u{118bf}\u{16e40}-\u{16e5f}\u{1e900}-\u{1e921}]+/gu;
+const asciiCaseBit = 0x20;
 const beyondAscii = /[\u0080-\uffff]/;
 
 /**
@@ -38,7 +39,17 @@ function foldedUnicode(name: string): string {
 }
 
 export function sameName(left: string, right: string): boolean {
-  return left === right || foldCase(left) === foldCase(right);
+  if (left === right) return true;
+  if (left.length !== right.length) return false;
+
+  // A search compares one name with thousands, most of which differ in an early ASCII character.
+  let at = 0;
+  while (left.charCodeAt(at) === right.charCodeAt(at)) at++;
+  const leftCode = left.charCodeAt(at) | asciiCaseBit;
+  const rightCode = right.charCodeAt(at) | asciiCaseBit;
+  if (leftCode !== rightCode && leftCode <= 0x7f && rightCode <= 0x7f) return false;
+
+  return foldCase(left) === foldCase(right);
 }
 
 /** Of two equal names, the one that lists show. In ASCII, lower case wins. */

@@ -7,6 +7,12 @@ describe("case-insensitive names", () => {
     assert.equal(sameName("ß", "ss"), false);
   });
 
+  it("sameName agrees with foldCase, whichever characters differ first", () => {
+    const names = [..."kK\u212aiİ@`[{1\u0011äÄ\ud800\ufffd"].flatMap((one) => [`a${one}`, `A${one}`, `${one}a`, `${one}b`, one]);
+    for (const left of names)
+      for (const right of names) assert.equal(sameName(left, right), foldCase(left) === foldCase(right), `${left} ${right}`);
+  });
+
   it("case-insensitive name comparison follows Unicode 15, whichever version the runtime has", () => {
     const characters = Array.from({ length: 0x20000 }, (_, code) => String.fromCodePoint(code));
     assert.equal(characters.filter((one) => ![one, "\ufffd"].includes(foldCase(one))).length, 1433);
