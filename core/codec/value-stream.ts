@@ -146,8 +146,9 @@ export class ValueReader {
   }
 
   /**
-   * The next value, and those behind it that have already arrived, at most `countMax`. Throws
-   * `Malformed` as {@link value} does, and also when the source has ended.
+   * The next value, and those behind it that have already arrived, at most `countMax` and together
+   * at most `bytesMax`. Throws `Malformed` as {@link value} does, and also when the source has
+   * ended.
    */
   async values(countMax: number, bytesMax: number): Promise<readonly Value[]> {
     return decodeAll(await this.#several(1, countMax, bytesMax));
@@ -169,7 +170,7 @@ export class ValueReader {
     const arrived = this.#buffer.subarray(this.#start, this.#end);
     for (let count = 1; count < countMax; count++) {
       const scan = new Scan(length, values);
-      if (!scan.advance(arrived, arrived.length)) break;
+      if (!scan.advance(arrived, bytesMax)) break;
       length = scan.at;
     }
     return this.#cut(length);

@@ -5,7 +5,7 @@
  */
 import { Fields } from "../codec/fields.ts";
 import { lzwEncodeInSteps } from "../codec/lzw.ts";
-import { encode, Malformed } from "../codec/msgpack.ts";
+import { encode, encodeItemsInSteps, Malformed } from "../codec/msgpack.ts";
 import { type ByteSource, sourceFromBytes, ValueReader } from "../codec/value-stream.ts";
 import { rowsBetweenPauses, type Steps } from "../limits/steps.ts";
 import type { Turns } from "../limits/turns.ts";
@@ -13,7 +13,7 @@ import { type Bytes, concat, emptyBytes } from "../values/bytes.ts";
 import { type EncryptionContext, encryptionOverhead, open, seal, sendingKey } from "./encryption.ts";
 import type { Ack, ErrorResponse, Ping, PushNodeState, PushPull, UserMessage } from "./messages.ts";
 import { decompressPayload, decryptFailedMessage, wrapCompressedPayload } from "./packets.ts";
-import { decodePing, decodePushNodeState, encodeMessage, encodePushNodeState, messageDecodeLimits, messageType } from "./wire.ts";
+import { decodePing, decodePushNodeState, encodeMessage, messageDecodeLimits, messageType, pushNodeStateFields } from "./wire.ts";
 
 /** memberlist has this limit for encrypted state only; here it applies to all streams. */
 const streamBytesMax = 20 * 1024 * 1024;
@@ -113,14 +113,13 @@ async function readPushPull(reader: ValueReader, turns: StreamOptions["turns"]):
   const userStateLength = header.unsigned("UserStateLen");
   const members: PushNodeState[] = [];
   let bytesLeft = streamBytesMax;
-  let { taken } = reader;
-  for (let index = 0; index < count; index++) {
-    const value = await reader.value(smallValueBytesMax, messageDecodeLimits);
-    if (value === undefined) throw new Malformed("connection ended before the last member");
-    bytesLeft -= Math.max(claimBytesMin, reader.taken - taken);
-    taken = reader.taken;
+  while (members.length < count) {
+    const { taken } = reader;
+    const values = await reader.values(Math.min(count - members.length, rowsBetweenPauses), smallValueBytesMax);
+    bytesLeft -= Math.max(values.length * claimBytesMin, reader.taken - taken);
     if (bytesLeft < 0) throw new Malformed("remote state is larger than limit");
-    if (members.push(decodePushNodeState(value)) % rowsBetweenPauses === 0 && turns?.over === true) await turns.next();
+    for (const value of values) members.push(decodePushNodeState(value));
+    if (members.length < count && turns?.over === true) await turns.next();
   }
   if (userStateLength > bytesLeft) throw new Malformed(`Remote node state is larger than limit (${userStateLength})`);
   const userState = userStateLength === 0 ? emptyBytes : await reader.exactly(userStateLength);
@@ -141,7 +140,7 @@ function* encodePlain(message: StreamMessage): Steps<Bytes> {
   if (message.kind === "pushPull") {
     const header = { Join: message.join, Nodes: message.members.length, UserStateLen: message.userState.length };
     const parts = [Uint8Array.of(messageType.pushPull), encode(header)];
-    for (const member of message.members) if (parts.push(encodePushNodeState(member)) % rowsBetweenPauses === 0) yield;
+    yield* encodeItemsInSteps(message.members, { encodeItem: pushNodeStateFields }, parts);
     return concat([...parts, message.userState]);
   }
   if (message.kind === "user") {

@@ -127,8 +127,8 @@ export function decodePing(value: Value): SwimMessage & { readonly kind: "ping" 
   return pingOf(new Fields(value));
 }
 
-export function encodePushNodeState(claim: PushNodeState): Bytes {
-  return encode({
+export function pushNodeStateFields(claim: PushNodeState): Encodable {
+  return {
     Addr: claim.address,
     Incarnation: claim.incarnation,
     Meta: claim.meta ?? null,
@@ -136,7 +136,7 @@ export function encodePushNodeState(claim: PushNodeState): Bytes {
     Port: claim.port,
     State: conditions.indexOf(claim.condition),
     Vsn: claim.version,
-  });
+  };
 }
 
 /** Throws `Malformed`. */

@@ -1,7 +1,7 @@
 /** Thousands of members that arrive in one push/pull exchange of gossip. */
 import net from "node:net";
 import { encode } from "../../../core/codec/msgpack.ts";
-import { encodePushNodeState, messageType } from "../../../core/swim/wire.ts";
+import { messageType, pushNodeStateFields } from "../../../core/swim/wire.ts";
 import { type Bytes, concat } from "../../../core/values/bytes.ts";
 import { RunningAgent } from "../../support/program.ts";
 import { type Measurement, TurnMeter } from "./meter.ts";
@@ -11,7 +11,7 @@ const members = 10_000;
 /** The state of a member that knows members with these names. None of them exists. */
 function exchange(names: string): Bytes {
   const claims = Array.from({ length: members }, (_, at) =>
-    encodePushNodeState({
+    pushNodeStateFields({
       name: `${names}-${at}`,
       address: Uint8Array.of(127, 1, at >> 8, at & 255),
       port: 9,
@@ -21,7 +21,11 @@ function exchange(names: string): Bytes {
       version: Uint8Array.of(1, 5, 2, 2, 5, 4),
     }),
   );
-  return concat([Uint8Array.of(messageType.pushPull), encode({ Join: true, Nodes: members, UserStateLen: 0 }), ...claims]);
+  return concat([
+    Uint8Array.of(messageType.pushPull),
+    encode({ Join: true, Nodes: members, UserStateLen: 0 }),
+    ...claims.map((claim) => encode(claim)),
+  ]);
 }
 
 async function join(agent: RunningAgent, names: string): Promise<void> {

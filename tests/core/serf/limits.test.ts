@@ -117,6 +117,13 @@ describe("limits on push/pull state", () => {
     assert.ok(given < 21 * 1024 * 1024, `${given}`);
   });
 
+  it("gossip readStream rejects a member of more than 64 KiB that follows a small one", async () => {
+    const values = [{ Nodes: 2 }, { Name: "small" }, { Name: "large", Junk: new Uint8Array(70_000) }];
+    const message = concat([Uint8Array.of(messageType.pushPull), ...values.map((value) => encode(value))]);
+    const read = readStream({ read: async () => message }, { sealer: plain, verifyIncoming: true, compress: false });
+    await assert.rejects(read, { message: "value is larger than 65536 bytes" });
+  });
+
   it("Serf decodeState drops overlong member names", () => {
     const long = "x".repeat(5000);
     const state = decodeState(
