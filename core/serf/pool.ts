@@ -64,6 +64,8 @@ export interface PoolOptions {
   readonly snapshot?: { readonly files: FileStore; readonly name: string; readonly rejoinAfterLeave: boolean };
   /** If empty or undefined, gossip is not encrypted. */
   readonly keyring?: Keyring;
+  /** The limit of open files, from which the limits of incoming streams are derived. */
+  readonly descriptorsMax?: number | undefined;
   readonly compress?: boolean;
   /** Refuses plain text when there are keys. Default true. */
   readonly verifyIncoming?: boolean;
@@ -245,6 +247,7 @@ class GossipPool implements Pool {
         verifyIncoming: options.verifyIncoming ?? true,
         verifyOutgoing: options.verifyOutgoing ?? true,
         streamTimeout: options.timing?.streamTimeout ?? 10_000,
+        descriptorsMax: options.descriptorsMax,
         metrics: this.#swimMetrics,
       },
     );

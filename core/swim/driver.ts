@@ -6,10 +6,11 @@ import { BudgetedByteSource } from "../codec/byte-budget.ts";
 import { Malformed } from "../codec/msgpack.ts";
 import { AgentError, messageOf } from "../errors/errors.ts";
 import { unlimitedAccount } from "../limits/connection-budget.ts";
+import { descriptorsRemedy } from "../limits/descriptors.ts";
 import { FairSemaphore } from "../limits/fair-semaphore.ts";
 import { WorkQueue } from "../limits/scheduler.ts";
 import { inTurns, Turns } from "../limits/turns.ts";
-import { UnauthenticatedSlots } from "../limits/unauthenticated.ts";
+import { UnauthenticatedSlots, unauthenticatedSlotsOf } from "../limits/unauthenticated.ts";
 import { type Clock, runInMicrotask, runSoon, type Timer } from "../ports/clock.ts";
 import type { Crypto } from "../ports/crypto.ts";
 import type { DatagramSocket, Datagrams, Packet } from "../ports/datagrams.ts";
@@ -24,6 +25,7 @@ import type { PushPull } from "./messages.ts";
 import { SwimMetrics } from "./metrics.ts";
 import { decryptFailedMessage, openPacket, packPacket } from "./packets.ts";
 import type { StreamPing, StreamPingOutcome } from "./probe.ts";
+import { PushPullResponses } from "./push-pull-responses.ts";
 import { encodeStream, readStream, type StreamMessage, type StreamOptions } from "./streams.ts";
 import type { GossipMachine, StreamRequest, SwimInput } from "./swim.ts";
 
@@ -47,16 +49,13 @@ export interface DriverOptions {
   readonly streamTimeout?: Millis;
   /** The maximum number of bytes in one datagram. Default 1,400, as in memberlist. */
   readonly packetBytesMax?: number;
+  /** The limit of open files, from which the limits of incoming streams are derived. */
+  readonly descriptorsMax?: number | undefined;
   readonly metrics?: SwimMetrics;
 }
 
-/**
- * The maximum number of streams that others may have open to this member. memberlist drops further
- * ones, too. A stream counts once its message has been decrypted and read.
- */
-const inboundStreamsMax = 128;
-/** The maximum number of streams that have not come so far. */
-const unprovenStreamsMax = 128;
+/** A socket copies what it cannot send at once, so a shared response is written in pieces. */
+const pieceBytesMax = 64 * 1024;
 /** A message is held in a buffer that grows by doubling, and then decrypted or decoded. */
 const messageCopies = 3;
 /** How often to try again when a port is free for streams but taken for datagrams. */
@@ -89,8 +88,12 @@ export class GossipDriver {
   #now: Millis = 0;
   /** Streams that others opened, until both ends are closed, and how each gives its slot back. */
   readonly #inbound = new Map<ByteStream, () => void>();
-  readonly #unproven = new UnauthenticatedSlots(unprovenStreamsMax);
-  readonly #semaphore = new FairSemaphore(inboundStreamsMax);
+  /** The slots of all incoming streams, until they have delivered a valid push/pull request. */
+  readonly #unproven: UnauthenticatedSlots;
+  readonly #pushPullSlots: FairSemaphore;
+  readonly #responses: PushPullResponses;
+  /** The results of `#readToEnd`, because a stream allows only one read at a time. */
+  readonly #ends = new WeakMap<ByteStream, Promise<void>>();
   #complainedAt: Millis = Number.NEGATIVE_INFINITY;
   /** The last complaint since then, and their number. Logged when the interval is over. */
   #kept: { text: string; count: number; readonly timer: Timer } | undefined;
@@ -110,6 +113,12 @@ export class GossipDriver {
     this.#streamTimeout = options.streamTimeout ?? 10_000;
     this.#metrics = options.metrics ?? new SwimMetrics();
     this.#packetBytesMax = options.packetBytesMax ?? 1400;
+
+    const slotsMax = unauthenticatedSlotsOf(options.descriptorsMax);
+    this.#unproven = new UnauthenticatedSlots(slotsMax);
+    this.#pushPullSlots = new FairSemaphore(slotsMax);
+    const localState = (join: boolean): PushPull => (this.#machine as GossipMachine).localState(join);
+    this.#responses = new PushPullResponses(ports.clock, this.#streamOptions, localState);
   }
 
   /**
@@ -182,16 +191,15 @@ export class GossipDriver {
     if (rejectReason !== undefined) throw new AgentError("rejected", { message: rejectReason });
     this.#metrics.pushPullNode.observe(this.now() - begun);
     this.#metrics.onClaims(state.members);
-    await this.#merge(state, options.joining === true);
+    await this.#merge(state, options.joining === true, new Turns(this.#ports.clock));
   }
 
   /** Keeps the machine's own order: the living, the layer above, those that are gone. */
-  async #merge(state: PushPull, joining: boolean): Promise<void> {
+  async #merge(state: PushPull, joining: boolean, turns: Pick<Turns, "over" | "next">): Promise<void> {
     if (state.members.length <= mergedAtOnceMax) {
       this.#step({ kind: "remoteState", state, joining });
       return;
     }
-    const turns = new Turns(this.#ports.clock);
     const parts = [
       ...partsOf(state.members.filter(({ condition }) => condition === "alive")),
       { members: [], userState: state.userState },
@@ -209,6 +217,7 @@ export class GossipDriver {
     this.#closed = true;
     this.#timer?.cancel();
     this.#kept?.timer.cancel();
+    this.#responses.close();
     for (const stream of this.#open) stream.abort(new AgentError("closed", { message: "gossip is shutting down" }));
     this.#open.clear();
     await Promise.all([this.#socket?.close(), this.#listener?.close()]);
@@ -295,13 +304,12 @@ export class GossipDriver {
     });
   }
 
-  /** Moves a stream to the slots of members. Throws if they are all taken. */
+  /** Moves a stream to the slots of push/pull exchanges. Throws if they are all taken. */
   #promote(stream: ByteStream): void {
     const { host } = stream.remote;
-    if (!this.#semaphore.take(host)) throw tooManyStreams();
-    stream.account?.verify();
+    if (!this.#pushPullSlots.take(host)) throw tooManyStreams();
     this.#inbound.get(stream)?.();
-    this.#inbound.set(stream, () => this.#semaphore.leave(host));
+    this.#inbound.set(stream, () => this.#pushPullSlots.leave(host));
   }
 
   async #serveStream(stream: ByteStream, source: BudgetedByteSource): Promise<void> {
@@ -327,17 +335,9 @@ export class GossipDriver {
       await this.#write(stream, { kind: "error", reason: error.message });
       return;
     }
-    if (message !== undefined) this.#promote(stream);
+    if (message !== undefined) stream.account?.verify();
     if (message?.kind === "pushPull") {
-      // Answer first, so that the other side does not have to wait for this member's merge.
-      await this.#write(stream, { kind: "pushPull", ...machine.localState(message.join) });
-      const rejectReason = machine.mergeRejectReason(message);
-      if (rejectReason !== undefined)
-        this.#complain(`memberlist: Failed push/pull merge: ${rejectReason} from=${formatAddress(stream.remote)}`);
-      else {
-        this.#metrics.onClaims(message.members);
-        await this.#merge(message, false);
-      }
+      await this.#servePushPull(stream, message);
     } else if (message?.kind === "ping") {
       if (machine.acceptPing(message)) await this.#write(stream, { kind: "ack", sequence: message.sequence, payload: undefined });
       else this.#complain(`memberlist: Got ping for unexpected node ${message.node} from=${formatAddress(stream.remote)}`);
@@ -345,6 +345,41 @@ export class GossipDriver {
       this.#step({ kind: "datagram", from: stream.remote, message });
     } else if (message !== undefined) {
       this.#complain(`memberlist: Received invalid msgType (${message.kind}) from=${formatAddress(stream.remote)}`);
+    }
+  }
+
+  async #servePushPull(stream: ByteStream, request: PushPull): Promise<void> {
+    this.#promote(stream);
+    const response = await this.#responses.next({ join: request.join, ended: this.#readToEnd(stream) });
+    if (response === undefined)
+      throw new AgentError("connection-closed", { message: "the connection ended while it waited for the member list" });
+
+    // Hundreds of streams may get their response at the same moment.
+    const turns = this.#inboundTurns.of(stream.remote.host);
+    if (turns.over) await turns.next();
+    // Answer first, so that the other side does not have to wait for this member's merge.
+    await this.#writeShared(stream, response);
+
+    const rejectReason = this.#machine?.mergeRejectReason(request);
+    if (rejectReason !== undefined) {
+      this.#complain(`memberlist: Failed push/pull merge: ${rejectReason} from=${formatAddress(stream.remote)}`);
+      return;
+    }
+    this.#metrics.onClaims(request.members);
+    await this.#merge(request, false, turns);
+  }
+
+  async #writeShared(stream: ByteStream, response: Bytes): Promise<void> {
+    const { account = unlimitedAccount } = stream;
+    if (!account.hold(response))
+      throw new AgentError("connection-closed", { message: "the connection is closed, or too little memory is left for it" });
+    this.#metrics.tcpSent.add(response.length);
+    this.#metrics.localSize.set(response.length);
+    try {
+      for (let at = 0; at < response.length; at += pieceBytesMax)
+        if (!stream.write(response.subarray(at, at + pieceBytesMax))) await stream.drained();
+    } finally {
+      account.release(response);
     }
   }
 
@@ -412,11 +447,18 @@ export class GossipDriver {
   async #finish(stream: ByteStream, timer: Timer): Promise<void> {
     try {
       await stream.closeWrite();
-      while ((await stream.read()) !== undefined);
+      await this.#readToEnd(stream);
     } catch {
       // The exchange is complete; how the connection ends does not matter any more.
     }
     this.#ended(stream, timer);
+  }
+
+  /** Resolves when the other side has closed the stream, or the stream has failed. */
+  #readToEnd(stream: ByteStream): Promise<void> {
+    const end = this.#ends.get(stream) ?? discardInput(stream);
+    this.#ends.set(stream, end);
+    return end;
   }
 
   #ended(stream: ByteStream, timer: Timer): void {
@@ -456,8 +498,16 @@ export class GossipDriver {
   }
 }
 
+async function discardInput(stream: ByteStream): Promise<void> {
+  try {
+    while ((await stream.read()) !== undefined);
+  } catch {
+    // A failure also ends the input.
+  }
+}
+
 function tooManyStreams(): AgentError {
-  return new AgentError("rate-limited", { message: "too many concurrent gossip TCP connections" });
+  return new AgentError("rate-limited", { message: `too many concurrent gossip TCP connections. ${descriptorsRemedy}` });
 }
 
 function partsOf(members: PushPull["members"]): readonly Pick<PushPull, "members" | "userState">[] {

@@ -104,7 +104,6 @@ const partsMax = 255;
  * any network.
  */
 const outboxMax = 4096;
-const streamRequestsMax = 64;
 const queueEntriesMin = 4096;
 /** Protocol version from which members check checksums. */
 const checksumProtocol = 5;
@@ -180,7 +179,7 @@ export class SwimMachine implements GossipMachine {
       delegate,
       send: (to, messages, options) =>
         this.#post(to, messages.map(encodeMessage), options?.checksum ?? this.#isNamedLike(to), true),
-      sendStreamPing: (ping) => this.#requestStream(ping),
+      sendStreamPing: (ping) => void this.#streamRequests.push(ping),
       suspect: (now, suspect, cause) => this.#membership.suspect(now, suspect, cause),
     });
   }
@@ -308,7 +307,7 @@ export class SwimMachine implements GossipMachine {
 
   /** Asks for a push-pull exchange now, besides the regular ones. */
   requestPushPull(to: Address, join: boolean): void {
-    this.#requestStream({ kind: "pushPull", to, join });
+    this.#streamRequests.push({ kind: "pushPull", to, join });
   }
 
   #handle(now: Millis, input: SwimInput): void {
@@ -470,10 +469,6 @@ export class SwimMachine implements GossipMachine {
 
   #post(to: Address, primary: readonly Bytes[], checksum: boolean, piggyback: boolean): void {
     if (this.#outbox.length < outboxMax) this.#outbox.push({ to, primary, checksum, piggyback });
-  }
-
-  #requestStream(request: StreamRequest): void {
-    if (this.#streamRequests.length < streamRequestsMax) this.#streamRequests.push(request);
   }
 
   /**

@@ -52,6 +52,7 @@ export function createGossipPool(options: GossipPoolOptions): Pool {
     metrics,
     name: nameInPool(config, kind),
     tags,
+    descriptorsMax: runtime.host?.fileDescriptorsMax(),
     ...surroundings,
     ...poolEncryption(keys, config),
     ...(files === undefined ? {} : { snapshot: { files, name: memory, rejoinAfterLeave } }),

@@ -1,13 +1,14 @@
 import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
+import { finish } from "../../../core/limits/steps.ts";
 import { inTurns } from "../../../core/limits/turns.ts";
 import type { FileStore } from "../../../core/ports/storage.ts";
+import type { ByteStream } from "../../../core/ports/streams.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
 import { consulProtocolVersions } from "../../../core/serf/config.ts";
 import { createPool, type Pool, type PoolEvent, type PoolOptions, parseJoinAddress } from "../../../core/serf/pool.ts";
 import { encodeState } from "../../../core/serf/wire.ts";
 import { Keyring } from "../../../core/swim/keyring.ts";
-import { encodeStream } from "../../../core/swim/streams.ts";
-import { encodeMessage } from "../../../core/swim/wire.ts";
+import { encodeStream, readStream, type StreamMessage } from "../../../core/swim/streams.ts";
 import { type Bytes, concat, emptyBytes, text, utf8 } from "../../../core/values/bytes.ts";
 import { CountedMetrics } from "../../support/counted.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -59,7 +60,7 @@ describe("unauthenticated callers at the gossip port", () => {
   ] as const)
     it(`unauthenticated connections to the gossip port cannot exhaust the ${what} that a join needs`, async () => {
       const world = new VirtualWorld();
-      const keyed = () => ({ keyring: new Keyring([new Uint8Array(16)]) });
+      const keyed = () => ({ keyring: new Keyring([new Uint8Array(16)]), descriptorsMax: 1024 });
       await agent(world, "a", "10.0.0.1", keyed());
       const { pool } = await agent(world, "b", "10.0.0.2", keyed());
       for (let number = 0; number < count; number++)
@@ -70,6 +71,86 @@ describe("unauthenticated callers at the gossip port", () => {
       await world.pass(100);
       assert.equal(await world.settle(pool.join(["10.0.0.1"])), 1);
     });
+});
+
+describe("many push/pull requests", () => {
+  const keyring = new Keyring([new Uint8Array(16)]);
+  const wire = { sealer: { crypto: platformCrypto, keyring }, compress: false, verifyIncoming: true };
+  const ping = { kind: "ping", sequence: 1, node: "a", origin: undefined } as const;
+  const namesOf = (prefix: string, length: number) => Array.from({ length }, (_, at) => `${prefix}${at}`);
+
+  function joinOf(...names: readonly string[]): StreamMessage {
+    const alive = { port: 8301, incarnation: 1, meta: undefined, condition: "alive", version: consulProtocolVersions } as const;
+    const members = names.map((name) => ({ ...alive, name, address: Uint8Array.of(10, 1, 0, 1) }));
+    return { kind: "pushPull", join: true, members, userState: emptyBytes };
+  }
+
+  async function startPool(options: Partial<PoolOptions> = {}) {
+    const world = new VirtualWorld();
+    let encodedLists = 0;
+    const seal: typeof platformCrypto.seal = (...args) => {
+      const sealed = platformCrypto.seal(...args);
+      if (sealed.length > 10_000) encodedLists++;
+      return sealed;
+    };
+    const crypto = { ...platformCrypto, seal };
+    const { pool } = await agent(world, "a", "10.0.0.1", { keyring, crypto, compress: false, ...options });
+
+    async function send(message: StreamMessage): Promise<ByteStream> {
+      const stream = await world.streams("10.1.0.1").connect(pool.local, { timeout: 1000 });
+      stream.write(finish(encodeStream(message, wire)));
+      return stream;
+    }
+    const exchange = async (message: StreamMessage) => readStream(await send(message), wire).catch(() => undefined);
+    return { world, pool, send, exchange, encodedLists: () => encodedLists };
+  }
+
+  /** The pool has just encoded its first long list, so further requests must wait. */
+  async function startLargePool() {
+    const fixture = await startPool();
+    await fixture.world.settle(fixture.exchange(joinOf(...namesOf("old", 1500))));
+    await fixture.world.settle(fixture.exchange(joinOf("recent")));
+    return fixture;
+  }
+
+  it("a large gossip pool encodes its member list once for 500 waiting joins, and includes all earlier members", async () => {
+    const { world, pool, send, exchange, encodedLists } = await startLargePool();
+    for (const name of namesOf("new", 499))
+      void send(joinOf(name)).then(async (stream) => {
+        while ((await stream.read()) !== undefined);
+      });
+    const response = await world.settle(exchange(joinOf("last")));
+
+    assert.ok(response?.kind === "pushPull" && response.members.some(({ name }) => name === "recent"));
+    assert.deepEqual([encodedLists(), pool.members().length], [2, 2002]);
+  });
+
+  it("a gossip pool neither encodes nor merges for a caller that has closed its connection while waiting", async () => {
+    const { world, pool, send, encodedLists } = await startLargePool();
+    const stream = await world.settle(send(joinOf("gone")));
+    await stream.closeWrite();
+
+    await assert.rejects(world.settle(stream.read()));
+    await world.pass(1000);
+    assert.deepEqual([encodedLists(), status(pool, "gone")], [1, undefined]);
+  });
+
+  it("a gossip pool answers a TCP ping before a push/pull that waits", async () => {
+    const { world, exchange } = await startLargePool();
+    const first = await world.settle(Promise.race([exchange(joinOf("new")), exchange(ping)]));
+    assert.equal(first?.kind, "ack");
+  });
+
+  it("a host's push/pulls get a sixteenth of the descriptors until their timeout, and do not block its TCP pings", async () => {
+    const { world, exchange } = await startPool({ descriptorsMax: 160 });
+    let answered = 0;
+    for (let round = 0; round < 30; round++) if ((await world.settle(exchange(joinOf()))) !== undefined) answered++;
+    assert.equal(answered, 10);
+    assert.equal((await world.settle(exchange(ping)))?.kind, "ack");
+
+    await world.pass(10_100);
+    assert.equal((await world.settle(exchange(joinOf())))?.kind, "pushPull");
+  });
 });
 
 describe("a gossip pool", () => {
@@ -415,27 +496,6 @@ describe("a gossip pool", () => {
     const b = await agent(world, "b", "10.0.0.2");
     assert.equal(await world.settle(b.pool.join(["10.0.0.1"])), 1);
     assert.ok(a.log.some((line) => line.includes("i/o timeout")));
-  });
-
-  it("a gossip pool allows 64 open connections per host and frees them at their timeout", async () => {
-    const world = new VirtualWorld();
-    await agent(world, "a", "10.0.0.1");
-    const ping = encodeMessage({ kind: "ping", sequence: 1, node: "a", origin: undefined });
-    let refused = 0;
-    const dial = async (): Promise<void> => {
-      const stream = await world.streams("10.0.0.7").connect({ host: "10.0.0.1", port: 8301 }, { timeout: 1000 });
-      stream.write(ping);
-      try {
-        await stream.read();
-      } catch {
-        refused++;
-      }
-    };
-    for (let round = 0; round < 140; round++) await world.settle(dial());
-    assert.equal(refused, 76);
-    await world.pass(10_100);
-    await world.settle(dial());
-    assert.equal(refused, 76);
   });
 
   it("Pool.join rejects an empty host or an invalid port with memberlist's messages", async () => {
