@@ -22,6 +22,7 @@ import { follow } from "./follow.ts";
 import { health } from "./health.ts";
 import { kvRead } from "./kv-read.ts";
 import { kvWrite } from "./kv-write.ts";
+import { largeFleet, largeFleetSubscriptions } from "./large-fleet/large-fleet.ts";
 import { limit } from "./limit.ts";
 import { memory } from "./memory.ts";
 import type { BenchOptions } from "./options.ts";
@@ -61,6 +62,8 @@ const families: Readonly<Record<FamilyName, (options: BenchOptions) => AsyncGene
   cluster,
   etcd: besideEtcd,
   fleet,
+  "large-fleet": largeFleet,
+  "large-fleet-subscriptions": largeFleetSubscriptions,
   quiet,
   scale: atScale,
 };

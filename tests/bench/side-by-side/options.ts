@@ -11,8 +11,10 @@ export interface BenchOptions {
   readonly consul: string;
   /** The duration of each period of load. */
   readonly seconds: number;
-  /** Scale 1 has 5,000 nodes in the production workload, and 120 client agents in the fleet. */
+  /** Scale 1 has 5,000 nodes in the production workload and the large fleet; the fleet has 120. */
   readonly scale: number;
+  /** How fast the agents of the large fleet join. */
+  readonly joinsPerSecond: number;
   /** Decides the catalog and the requests of the production workload. */
   readonly seed: number;
   /** The duration of the production workload before its second measurement. 0 for none. */

@@ -25,6 +25,8 @@ import { instancesPerNode, nodesAtScaleOne } from "./production/catalog.ts";
 const scaled = ["production-cluster", "production-servers", "production-restricted", "production-agent"] as const;
 /** The parts of the family `production`. Each is a measurement of its own. */
 const production = [...scaled, "production-connect"] as const;
+/** These families take gigabytes, so they run only if they are named. */
+const large = ["large-fleet", "large-fleet-subscriptions", "scale"] as const;
 const families = [
   ...production,
   "write",
@@ -49,7 +51,7 @@ const families = [
   "etcd",
   "fleet",
   "quiet",
-  "scale",
+  ...large,
 ] as const;
 export type FamilyName = (typeof families)[number];
 const runtimes = ["node", "bun", "deno"] as const;
@@ -116,7 +118,7 @@ async function* measure(
   let said = "";
   let late = false;
   const secondsMax =
-    family.startsWith("production") || family === "churn"
+    family.startsWith("production") || family.startsWith("large-fleet") || family === "churn"
       ? productionSecondsMax + options.warmUpSeconds
       : besidesMax + loadsMax * options.seconds;
   const endLate = (): void => {
@@ -161,6 +163,7 @@ function options() {
       seed: text,
       plot: text,
       consul: text,
+      "join-rate": text,
       "warm-up": text,
       "warm-up-together": { type: "boolean" } as const,
     };
@@ -190,6 +193,7 @@ const given = options();
 const rounds = count("rounds", given.rounds ?? "3");
 const seconds = count("seconds", given.seconds ?? "5");
 const seed = count("seed", given.seed ?? "1");
+const joinsPerSecond = count("join-rate", given["join-rate"] ?? "40");
 const warmUpSeconds = given["warm-up"] === "0" ? 0 : count("warm-up", given["warm-up"] ?? "600");
 const scales = given.scale
   ?.split(",")
@@ -197,8 +201,8 @@ const scales = given.scale
   .toSorted((left, right) => left - right);
 const productionScales = scales ?? [0.2, 1];
 const only = given.only?.split(",").flatMap((name) => (name === "production" ? production : [name]));
-// The family `scale` takes gigabytes, so it runs only if it is named.
-const measured = chosen("only", families, only?.join(",")).filter((family) => family !== "scale" || only !== undefined);
+const isLarge = (family: FamilyName): boolean => large.some((name) => name === family);
+const measured = chosen("only", families, only?.join(",")).filter((family) => !isLarge(family) || only !== undefined);
 if (given.plot !== undefined && !measured.includes("production-cluster")) refuse("--plot needs the family production-cluster");
 const subjects = chosen("runtimes", [...runtimes, ...executables], given.runtimes ?? runtimes.join(",")).map(buildSubject);
 const original = consulSubject(given.consul);
@@ -247,7 +251,7 @@ interface Measurement {
 }
 
 function measurementsOf(family: FamilyName): Measurement[] {
-  const isScaleOneByDefault = family === "scale" || family === "fleet";
+  const isScaleOneByDefault = isLarge(family) || family === "fleet";
   if (!isScaleOneByDefault && !scaled.some((name) => name === family)) return [{ family, scale: 1, prefix: "" }];
   return (isScaleOneByDefault ? (scales ?? [1]) : productionScales).map((scale) => ({
     family,
@@ -266,7 +270,7 @@ async function* measureAndReport(round: number, { family, scale, prefix }: Measu
   console.error(`round ${round} of ${rounds}: ${family}, ${prefix}${subject.name}`);
   const table = family === "etcd" ? figuresBesideEtcd : figures;
   const take = (figure: Figure): void => table.add(subject.name, { ...figure, name: prefix + figure.name });
-  const conditions = { isEtcd: subject === etcd, consul: original.command, seconds, scale, seed, warmUpSeconds };
+  const conditions = { isEtcd: subject === etcd, consul: original.command, seconds, scale, seed, warmUpSeconds, joinsPerSecond };
   const failure = yield* measure(family, subject, conditions, take);
   if (failure === undefined || interrupted) return;
   failures++;

@@ -3,9 +3,10 @@
 import { execFileSync } from "node:child_process";
 import { randomBytes, randomInt } from "node:crypto";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import type { AddressInfo, Server } from "node:net";
 import { join } from "node:path";
+import type { TlsOptions } from "../../../../core/ports/streams.ts";
 import { RunningAgent, temporaryFolder } from "../../../support/program.ts";
 import { call, managementToken } from "./http.ts";
 import { waitFor } from "./pace.ts";
@@ -14,7 +15,7 @@ export class Site {
   readonly #command: string;
   readonly #folder = temporaryFolder();
   readonly #subnet = `127.${20 + (process.pid % 200)}.${randomInt(250)}`;
-  readonly #gossipKey = randomBytes(32).toString("base64");
+  readonly gossipKey: string = randomBytes(32).toString("base64");
 
   constructor(command: string) {
     this.#command = command;
@@ -26,6 +27,18 @@ export class Site {
     return `${this.#subnet}.${host}`;
   }
 
+  /** What a client agent needs to connect to a server. */
+  clientTls(): TlsOptions {
+    const read = (name: string): string => readFileSync(join(this.#folder, `${name}.pem`), "utf8");
+    return {
+      caPem: [read("consul-agent-ca")],
+      certificatePem: read("dc1-client-consul-0"),
+      keyPem: read("dc1-client-consul-0-key"),
+      serverName: "server.dc1.consul",
+      verifyPeer: true,
+    };
+  }
+
   start(host: number, role: "server" | "client", settings: object): Promise<RunningAgent> {
     const name = `${role[0]}${host}`;
     const tokens = { agent: managementToken, ...(role === "server" && { master: managementToken }) };
@@ -33,7 +46,7 @@ export class Site {
       node_name: name,
       server: role === "server",
       data_dir: join(this.#folder, name),
-      encrypt: this.#gossipKey,
+      encrypt: this.gossipKey,
       enable_debug: true,
       disable_update_check: true,
       ca_file: "consul-agent-ca.pem",
