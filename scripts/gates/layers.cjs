@@ -30,8 +30,8 @@ const layers = {
     ["core/warnings"],
     ["core/limits"],
     ["core/ports", "core/go", "core/structures", "core/codec", "core/machine.ts"],
-    ["core/time", "core/limits/metered-handshake.ts", "core/schema"],
-    ["core/limits/response-budget.ts", "core/dns", "core/hcl", "core/connect"],
+    ["core/time", "core/schema"],
+    ["core/limits/metered-handshake.ts", "core/limits/response-budget.ts", "core/dns", "core/hcl", "core/connect"],
     ["core/connect/mesh"],
   ],
   protocols: [
