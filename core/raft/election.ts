@@ -12,7 +12,7 @@
  * that.
  */
 import { randomBetween } from "../ports/random.ts";
-import type { Millis, NodeId } from "../types/ids.ts";
+import type { Millis, NodeId, Term } from "../types/ids.ts";
 import type { PreVoteReply, PreVoteRequest, RaftMessage, VoteReply, VoteRequest } from "./messages.ts";
 import { highestQuorumValue } from "./quorum.ts";
 import { readLeaseDuration } from "./reads.ts";
@@ -103,6 +103,7 @@ export function onOwnVoteDurable(raft: RaftState): void {
 }
 
 export function onPreVote(raft: RaftState, request: PreVoteRequest): void {
+  if (request.from === raft.leader && request.term > raft.term) onLeaderResigned(raft);
   const granted = request.term > raft.term && !hearsLeader(raft) && raft.log.isUpToDate(request.lastIndex, request.lastTerm);
   if (raft.role === "preCandidate" && raft.isFirstRound && request.term === raft.term + 1) breakPreVoteTie(raft, request);
   // The answer promises nothing, so it need not wait for the disk.
@@ -113,6 +114,21 @@ export function onPreVote(raft: RaftState, request: PreVoteRequest): void {
     term: granted ? request.term : raft.term,
     granted,
   });
+}
+
+/**
+ * A leader that asks for pre-votes for a later term has stepped down. After a network fault, its
+ * old heartbeats arrive just before that request, and its old entries possibly after it. Neither
+ * must make this server wait for another heartbeat timeout.
+ */
+function onLeaderResigned(raft: RaftState): void {
+  raft.resignation = { term: raft.term, ignoredUntil: raft.now + raft.timing.heartbeat };
+  onLeaderGone(raft);
+}
+
+/** True if the leader of `term` is known to have stepped down a moment ago. */
+export function hasLeaderResigned({ resignation, now }: RaftState, term: Term): boolean {
+  return resignation?.term === term && now < resignation.ignoredUntil;
 }
 
 /**

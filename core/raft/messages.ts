@@ -336,7 +336,10 @@ export interface RaftTiming {
    * takes this long.
    */
   readonly election: Millis;
-  /** A leader steps down after this long without a majority. At most `heartbeat`. */
+  /**
+   * A leader steps down after this long without a majority, or after `heartbeat` if that timeout
+   * adapts. At most `heartbeat`.
+   */
   readonly lease: Millis;
   /**
    * How long an answered heartbeat lets a leader answer default reads by itself. Followers wait

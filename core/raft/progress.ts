@@ -29,6 +29,8 @@ export class Progress {
    */
   waiting = false;
   waitingSince = 0;
+  /** Probe only: the entries from `next` on were sent once, and may still be on their way. */
+  hasProbed = false;
   /** The last commit index that the follower was sent. */
   commitSent: LogIndex = 0;
   /** Monotonic time of the follower's last message. */
@@ -124,6 +126,7 @@ export class Progress {
   #become(state: "probe" | "replicate" | "snapshot"): void {
     this.state = state;
     this.waiting = false;
+    this.hasProbed = false;
     this.#lastIndexes = [];
     this.#bytes = [];
     this.#bytesInFlight = 0;

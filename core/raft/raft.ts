@@ -43,6 +43,7 @@ import {
   takeWrite,
 } from "./disk.ts";
 import {
+  hasLeaderResigned,
   mayConsiderVoteRequest,
   onElectionTimeout,
   onLastLeaderAlive,
@@ -454,12 +455,13 @@ export class RaftMachine implements Machine<RaftInput> {
   }
 
   /**
-   * Milliseconds since this server last heard from a leader, even if that leader is gone. 0 for the
-   * leader itself, Infinity when there never was one.
+   * Milliseconds since this server last heard from a leader, even if that leader is gone. 0 for a
+   * leader that has a majority, Infinity when there never was one.
    */
   lastContact(now: Millis): Millis {
     const raft = this.#raft;
-    return raft.role === "leader" ? 0 : now - raft.lastLed;
+    if (raft.leadership === undefined) return now - raft.lastLed;
+    return now - (raft.leadership.majorityLostAt ?? now);
   }
 
   /** The leader's record of another server; undefined on servers that do not lead. */
@@ -557,6 +559,7 @@ export class RaftMachine implements Machine<RaftInput> {
       return;
     }
     if (leads) {
+      if (hasLeaderResigned(raft, message.term)) return;
       if (!this.#follow(message)) return;
     } else if (message.term > raft.term) {
       raft.becomeFollower(message.term, undefined);

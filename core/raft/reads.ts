@@ -150,6 +150,9 @@ function majorityContact(raft: RaftState): Millis {
  * But a leader whose own process was paused (a starved machine, a long computation) has sent no
  * heartbeats, so it first asks again.
  *
+ * With an adaptive timeout, the leader waits for the maximum, because the same silence can raise
+ * its followers' timeout that far. Reads have their own lease, so this does not affect safety.
+ *
  * A leader that is paused again and again slows down every write, so it also hands over. One whose
  * pauses began with its term stays: all servers are probably overloaded then, and each election
  * would start the time of all sessions again.
@@ -158,10 +161,17 @@ export function checkQuorumContact(raft: RaftState): void {
   const { leadership, now, timing } = raft;
   if (leadership === undefined) return;
   const lastContact = majorityContact(raft);
-  if (now - Math.max(lastContact, leadership.pausedAt) <= timing.lease) return;
+  const silence = now - Math.max(lastContact, leadership.pausedAt);
+  if (now - lastContact <= timing.lease) leadership.majorityLostAt = undefined;
+  if (silence <= timing.lease) return;
+
   const wasPaused = now > leadership.nextHeartbeat + timing.heartbeat / roundsPerTimeout;
   if (!wasPaused || lastContact <= leadership.pausedAt) {
+    leadership.majorityLostAt ??= now;
+    if (silence <= (raft.adaptiveTimeout?.max ?? timing.lease)) return;
     raft.becomeFollower(raft.term, undefined, "no-majority");
+    // The pre-vote tells the followers that they need not wait for this leader any longer.
+    raft.electionDeadline = now;
     return;
   }
 

@@ -138,8 +138,9 @@ function sendAppend(raft: RaftState, to: NodeId, progress: Progress): void {
   const previousIndex = progress.next - 1;
   const previousTerm = log.termAt(previousIndex);
   assert(previousTerm !== undefined, "the entry before an append is still in the log");
-  const entries =
-    previousIndex < log.last ? log.slice(previousIndex, log.last, limits.appendEntriesMax, limits.appendBytesMax) : [];
+  // Heartbeats overtake entries, so on a slow link each round would queue another copy of a probe.
+  const hasEntries = previousIndex < log.last && !progress.hasProbed;
+  const entries = hasEntries ? log.slice(previousIndex, log.last, limits.appendEntriesMax, limits.appendBytesMax) : [];
   const { id: from, term } = raft;
   const append: Append = { kind: "append", from, to, term, previousIndex, previousTerm, commit: log.committed, entries };
   if (progress.state === "probe") raft.send(withPreviousEntryChecksum(log, append));
@@ -147,6 +148,7 @@ function sendAppend(raft: RaftState, to: NodeId, progress: Progress): void {
   progress.commitSent = log.committed;
   if (progress.state === "probe") {
     progress.waiting = true;
+    progress.hasProbed ||= hasEntries;
     progress.waitingSince = raft.leadership?.round ?? 0;
   } else if (entries.length > 0) {
     let bytes = 0;
@@ -333,7 +335,7 @@ export function onHeartbeatReply(raft: RaftState, reply: HeartbeatReply): void {
   const progress = raft.leadership?.progress.get(reply.from);
   if (progress === undefined) return;
   if (reply.cannotWrite === undefined) onRoundAcknowledged(raft, progress, reply.round);
-  // The probe was sent before this round. As it is still unanswered, it or its answer was lost.
+  // The probe was sent before this round. As it is still unanswered, it or its answer may be lost.
   if (reply.round > progress.waitingSince) progress.waiting = false;
   if (progress.state === "replicate" && progress.match < raft.log.last && mustWait(raft, progress))
     sendCheck(raft, reply.from, progress);

@@ -83,6 +83,11 @@ export class Leadership {
    * no heartbeats. The silence of the others is measured from then on.
    */
   pausedAt: Millis = Number.NEGATIVE_INFINITY;
+  /**
+   * Set while no majority has answered for `timing.lease`. Clients are told that this server's
+   * state dates from then, so that lock holders learn of a partition in time.
+   */
+  majorityLostAt: Millis | undefined;
   readonly electedAt: Millis;
   /** True if it was paused for longer than its lease soon after its election. */
   wasPausedEarly = false;
@@ -179,6 +184,8 @@ export class RaftState {
    * known to have exited.
    */
   lastLeader: NodeId | undefined = undefined;
+  /** The leader of `term` has stepped down, so its delayed messages are ignored for a while. */
+  resignation: { readonly term: Term; readonly ignoredUntil: Millis } | undefined = undefined;
   /**
    * When this server last led or heard from a leader. It tells clients how old this server's state
    * may be. −Infinity when there never was a leader.
@@ -466,7 +473,7 @@ export class RaftState {
     const { leadership } = this;
     if (leadership === undefined) return;
     this.leadership = undefined;
-    this.lastLed = this.now;
+    this.lastLed = leadership.majorityLostAt ?? this.now;
     for (const read of leadership.reads) this.events.push({ kind: "readDropped", id: read.id });
   }
 

@@ -355,6 +355,33 @@ describe("Raft's election timeouts", () => {
     assert.deepEqual(raftTiming(2, true), { heartbeat: 35, election: 52, lease: 20 });
   });
 
+  it("a Raft leader without a majority waits for the longest adaptive timeout, and then asks for pre-votes at once", () => {
+    const server = leader({ timing: adaptive });
+    const begun = server.now;
+    while (server.now < begun + 1000) server.wake();
+    assert.deepEqual([server.machine.role, server.machine.lastContact(server.now)], ["leader", 480]);
+    server.wake();
+    server.wake(server.now);
+    assert.deepEqual([server.sent("preVote").length, server.machine.lastContact(server.now)], [2, 500]);
+  });
+
+  it("a Raft follower whose leader asks for pre-votes campaigns after the read lease, and ignores late entries", () => {
+    const server = new Server({ timing: adaptive });
+    server.receive("b", "heartbeat", { timeout: 1000 });
+    server.receive("b", "preVote", { term: 1 });
+    assert.equal(server.machine.leader, "b", "that request is from before its election");
+    server.discardOutput();
+
+    server.receive("b", "preVote", { term: 2 });
+    server.receive("b", "append");
+    assert.equal(server.sent("preVoteReply")[0]?.granted, false);
+    assert.deepEqual([server.machine.leader, server.machine.wakeAt], [undefined, 25]);
+
+    server.now = 1000;
+    server.receive("b", "heartbeat");
+    assert.equal(server.machine.leader, "b");
+  });
+
   it("RaftMachine rejects a lease that could outlast the time for which followers refuse votes", () => {
     assert.throws(() => new Server({ timing: { ...timing, lease: 101, readLease: 10 } }));
     assert.throws(() => new Server({ timing: { ...adaptive, readLease: 161 } }));
@@ -450,7 +477,7 @@ describe("Raft's election timeouts", () => {
     asking.wake();
     assert.deepEqual([delayOf(asking, "d"), delayOf(asking, "b")], [150, 55]);
     const steppedDown = leader(options);
-    for (let round = 0; round < 6; round++) steppedDown.wake();
+    for (let round = 0; round < 7; round++) steppedDown.wake();
     assert.equal(delayOf(steppedDown, "b"), 55);
     const loser = candidate(options);
     assert.equal(delayOf(loser, "b"), 150);

@@ -298,7 +298,7 @@ describe("Raft's flow control", () => {
     }
   });
 
-  it("a Raft leader sends one probe with a checksum, and repeats it after a later heartbeat is answered", () => {
+  it("a Raft leader sends one probe with a checksum, and repeats it without entries after a later heartbeat", () => {
     const server = newLeader({ terms: [1] });
     assert.equal(server.sent("append")[0]?.previousChecksum, crc32(entry(2, 1).data));
     server.feed({ kind: "unreachable", peer: "b" });
@@ -306,7 +306,7 @@ describe("Raft's flow control", () => {
     assert.deepEqual(appendsToB(server), []);
     server.wake();
     server.receive("b", "heartbeatReply", { round: 2 });
-    assert.deepEqual(appendsToB(server), ["2:3"]);
+    assert.deepEqual(appendsToB(server), ["2:"]);
   });
 
   it("a Raft leader goes back by whole terms after a refusal, and ignores a late refusal", () => {
