@@ -1,5 +1,5 @@
 /**
- * The connection that this server opens to one other server, and keeps open.
+ * A connection that this server opens to one other server, and keeps open.
  *
  *            ┌────────── ended, and a new attempt was refused: its process is gone (reported once)
  *            ▼                                                         │
@@ -362,6 +362,7 @@ export class Link {
     this.#state = "waiting";
     if (wasOpen) {
       this.#options.onReset();
+      if (this.#isClosed()) return;
       // Dials again at once, because a refusal tells that the process has ended. A server that
       // keeps hanging up has to wait.
       if (this.#options.clock.monotonic() - this.#openedAt >= settledAfter) {

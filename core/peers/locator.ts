@@ -21,6 +21,7 @@ import type { Timer } from "../ports/clock.ts";
 import { type Address, formatAddress, parseAddress } from "../ports/net.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
+import { BulkLink } from "./bulk-link.ts";
 import { FrameReader } from "./frames.ts";
 import { exchangeHello, type Hello, type ServerSelfReport } from "./handshake.ts";
 import { Link, type LinkOptions } from "./link.ts";
@@ -58,6 +59,7 @@ export interface PeerSilence {
 
 export class PeerAddressSelector {
   readonly link: Link;
+  readonly bulk: BulkLink;
   readonly #options: PeerAddressSelectorOptions;
   #location: CandidateAddresses;
   /** The process that last dialed this server and sent a handshake, and its address. */
@@ -94,10 +96,12 @@ export class PeerAddressSelector {
       },
       onReset: () => {
         if (this.link.isOpen) this.#onOpen();
+        this.bulk.onMainReset();
         options.onReset();
         this.#search();
       },
     });
+    this.bulk = new BulkLink(options, this.link);
     this.#search();
   }
 
@@ -166,6 +170,7 @@ export class PeerAddressSelector {
     this.#isClosed = true;
     this.#timer?.cancel();
     this.link.close();
+    this.bulk.close();
     for (const stream of this.#probes.values()) stream?.abort(probeEnded());
   }
 

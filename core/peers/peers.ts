@@ -1,9 +1,9 @@
 /**
- * Connections between the servers of one cluster, on the server port: one in each direction between
- * any two.
+ * Connections between the servers of one cluster, on the server port. Each server opens two to each
+ * other one: the main link, and one for bulk data (bulk-link.ts).
  *
  *   this server ──link.ts: messages, requests, pings──► peer's accept()
- *   this server ◄──────── answers, pongs ──────────────┘          and the other way round on a second connection
+ *   this server ◄──────── answers, pongs ──────────────┘          and the other way round
  *
  *   link.ts      the connection to one other server      locator.ts     at which address it ends
  *   frames.ts    what travels on it                       handshake.ts   what both sides say first
@@ -59,6 +59,9 @@ const unprovenTurn: Millis = 5000;
  * connection is dead, and the news of its end was lost.
  */
 const silenceMax: Millis = 6 * pingInterval;
+
+/** Control messages never wait behind bulk data, so they can overtake it. */
+export type TrafficClass = "control" | "bulk";
 
 export interface PeersOptions {
   readonly clock: Clock;
@@ -194,13 +197,13 @@ export class Peers {
   }
 
   /** Sends a message, which may be lost. */
-  send(to: NodeId, message: Bytes): void {
-    this.#link(to)?.send(message);
+  send(to: NodeId, message: Bytes, traffic: TrafficClass = "control"): void {
+    this.#link(to, traffic)?.send(message);
   }
 
   /** As {@link Link.request}. */
-  request(to: NodeId, body: Bytes, timeout: Millis): Promise<Bytes> {
-    const link = this.#link(to);
+  request(to: NodeId, body: Bytes, timeout: Millis, traffic: TrafficClass = "control"): Promise<Bytes> {
+    const link = this.#link(to, traffic);
     return link === undefined
       ? Promise.reject(new AgentError("connection-refused", { message: `the server ${to} is not known` }))
       : link.request(body, timeout);
@@ -280,8 +283,9 @@ export class Peers {
     this.connectTo(this.#wanted);
   }
 
-  #link(peer: NodeId): Link | undefined {
-    return this.#locators.get(peer)?.link;
+  #link(peer: NodeId, traffic: TrafficClass = "control"): Link | undefined {
+    const locator = this.#locators.get(peer);
+    return traffic === "bulk" ? locator?.bulk.current : locator?.link;
   }
 
   #locator(streams: Streams, to: NodeId, location: CandidateAddresses): PeerAddressSelector {

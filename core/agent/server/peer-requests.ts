@@ -119,7 +119,8 @@ export class PeerRequests {
 
   /** Rejects as `Peers.request` does, and with `rejected` for an answer that cannot be read. */
   async send(to: NodeId, request: ServerRequest, timeout: Millis): Promise<unknown> {
-    const response = tryDecode(await this.#peers.request(to, encodeRequest(request), timeout));
+    const traffic = request.kind === "write" || request.kind === "writePiece" ? "bulk" : "control";
+    const response = tryDecode(await this.#peers.request(to, encodeRequest(request), timeout, traffic));
     if (response === undefined) throw rejected("failed to decode the server's response");
     return response.value;
   }

@@ -267,6 +267,26 @@ describe("the peer transport between two servers", () => {
     assert.equal(text(await world.settle(a.peers.request("b", utf8("hello"), 1000))), "a said hello");
   });
 
+  it("the peer transport delivers bulk messages while dialing, when connected, and after the peer has moved", async () => {
+    const world = new VirtualWorld();
+    const a = await side(world, "a", "10.0.0.1");
+    const b = await side(world, "b", "10.0.0.2");
+    a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
+    for (const message of ["1", "2"]) {
+      a.peers.send("b", utf8(message), "bulk");
+      await world.pass(100);
+    }
+
+    await b.stop();
+    const moved = await side(world, "b", "10.0.0.3", { bootId: "second life" });
+    a.peers.connectTo(new Map([["b", located("10.0.0.3")]]));
+    await world.pass(1000);
+    a.peers.send("b", utf8("3"), "bulk");
+    await world.pass(100);
+    assert.deepEqual([b.messages, moved.messages], [["a: 1", "a: 2"], ["a: 3"]]);
+    assert.deepEqual([b.open(), moved.open()], [0, 2]);
+  });
+
   it("Peers.request passes on a remote error code, but maps a remote connection-refused to rejected", async () => {
     const world = new VirtualWorld();
     const a = await side(world, "a", "10.0.0.1");
@@ -393,9 +413,9 @@ describe("detection of a stopped peer server", () => {
     await world.pass(1000);
     world.isolate("10.0.0.1");
     await world.pass(120_000);
-    assert.equal(b.open(), 1);
+    assert.equal(b.open(), 2);
     assert.equal(c.peers.isConnected("b"), true);
-    assert.deepEqual(c.resets, ["b"]);
+    assert.deepEqual(c.resets, ["b", "b"], "each of the two connections has opened once");
   });
 
   it("the peer transport calls onGone when a server comes back with another boot ID", async () => {
@@ -434,7 +454,7 @@ describe("another address for a voter", () => {
     second.peers.connectTo(new Map([["a", located("10.0.0.1")]]));
     second.peers.send("a", utf8("vote"));
     await world.pass(60_000);
-    assert.deepEqual([a.peers.addressOf("b"), a.resets, a.messages], [at("10.0.0.2"), ["b"], []]);
+    assert.deepEqual([a.peers.addressOf("b"), a.resets, a.messages], [at("10.0.0.2"), ["b", "b"], []]);
   });
 
   const cases: readonly (readonly [string, Partial<ServerSelfReport>, string])[] = [

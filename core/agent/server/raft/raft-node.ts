@@ -17,7 +17,7 @@ import type { AgentConfig } from "../../../config/config.ts";
 import { termAfterUndo, undoneMoveBackPath } from "../../../config/migration.ts";
 import { AgentError, noLeader, rejected } from "../../../errors/errors.ts";
 import { Turns } from "../../../limits/turns.ts";
-import type { Peers } from "../../../peers/peers.ts";
+import type { Peers, TrafficClass } from "../../../peers/peers.ts";
 import type { Logger, Runtime, Storage } from "../../../ports/mod.ts";
 import type { SnapshotStore } from "../../../ports/storage.ts";
 import { type LeaderEvent, loadRaft, RaftDriver } from "../../../raft/driver.ts";
@@ -26,6 +26,7 @@ import {
   entryCommand,
   entryPiece,
   type MembershipChange,
+  type RaftMessage,
   type RaftServer,
   raftTiming,
 } from "../../../raft/messages.ts";
@@ -153,7 +154,7 @@ export class RaftNode {
       metrics: runtime.metrics,
       content: state,
       apply: (entries, awaitedFrom) => state.apply(entries, awaitedFrom),
-      send: (message) => peers.send(message.to, encodeMessage(message)),
+      send: (message) => peers.send(message.to, encodeMessage(message), trafficClassOf(message)),
       onConfiguration: () => {
         if (this.#leading) log.onFollowers(this.lastIndex);
         events.onConfiguration();
@@ -434,7 +435,7 @@ export class RaftNode {
     return this.#driver?.leaseValid() === true;
   }
 
-  /** Returns the time since the last contact with the leader. 0 on the leader. */
+  /** Returns the time since the last contact with the leader. 0 on a leader with a majority. */
   lastContact(): Millis {
     return this.#driver?.lastContact() ?? 0;
   }
@@ -567,6 +568,11 @@ export class RaftNode {
     if (event.leader !== undefined) this.#guard.onLeader(event.leader);
     events.onLeader(event.leader);
   }
+}
+
+/** Even an empty `append` must not overtake earlier entries, and neither must `timeoutNow`. */
+function trafficClassOf({ kind }: RaftMessage): TrafficClass {
+  return kind === "append" || kind === "snapshotChunk" || kind === "timeoutNow" ? "bulk" : "control";
 }
 
 /** The same store, but on a small disk a save first removes all snapshots but the newest. */
