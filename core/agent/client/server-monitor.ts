@@ -74,6 +74,8 @@ export class ServerMonitor {
   #currentAt: Millis = 0;
   /** True if all servers must be asked in the next check. */
   #probesAll = false;
+  /** The server that {@link onSilent} has reported for the next check. */
+  #silent: KnownServer | undefined;
   /** True from {@link onOutage} until a server is current. */
   #isOutage = false;
   /** The outcome for reads that no server can serve, according to the last check of all servers. */
@@ -121,7 +123,7 @@ export class ServerMonitor {
 
     const isCheckScheduled = this.#timer !== undefined;
     if (!isCheckScheduled || ![...this.#reads].some((read) => read.server === server && read.isBlocking)) return;
-    this.#probesAll = true;
+    this.#silent = server;
     this.#timer?.cancel();
     this.#checkAfter(0);
   }
@@ -164,11 +166,9 @@ export class ServerMonitor {
     if (!this.#isActive) return;
     const begun = clock.monotonic();
     const used = new Set([...this.#reads].map(({ server }) => server));
-    if (this.#probesAll || ![...(await this.#probe(used)).values()].every(isCurrent)) {
-      // The servers in use are probed again, so that reads do not move because of one late answer,
-      // and so that all ages that are compared are from the same moment.
-      const sentAt = clock.monotonic();
-      const ages = await this.#probe(new Set([...used, ...servers.all().slice(0, candidatesMax)]));
+    const suspects = await this.#findSuspects(used);
+    if (this.#probesAll || suspects.length > 0) {
+      const { ages, sentAt } = await this.#compare(used, suspects);
       const hasCurrent = [...ages.values()].some(isCurrent);
       this.#isOutage &&= !hasCurrent;
       this.#probesAll = !hasCurrent && (this.#reads.size > 0 || this.#isOutage);
@@ -179,6 +179,38 @@ export class ServerMonitor {
     const nextAt = begun + checkInterval;
     const failsAt = this.#currentAt + 2 * holdTimeout();
     this.#checkAfter((this.#probesAll && failsAt > begun ? Math.min(nextAt, failsAt) : nextAt) - clock.monotonic());
+  }
+
+  /** Returns the servers that seem to be behind or silent. */
+  async #findSuspects(used: ReadonlySet<KnownServer>): Promise<readonly KnownServer[]> {
+    const silent = this.#silent;
+    this.#silent = undefined;
+    if (silent !== undefined) return [silent];
+    if (this.#probesAll) return [];
+
+    const ages = await this.#probe(used);
+    return [...used].filter((server) => !isCurrent(ages.get(server)));
+  }
+
+  /**
+   * Probes the servers in use again, so that reads do not move because of one late answer, and so
+   * that all ages that are compared are from the same moment.
+   *
+   * One other server is enough if it is current. All agents of a slow server do this within
+   * seconds, and each server that they ask has to accept a connection from each of them.
+   */
+  async #compare(used: ReadonlySet<KnownServer>, suspects: readonly KnownServer[]): Promise<{ ages: Ages; sentAt: Millis }> {
+    const { clock, servers } = this.#options;
+    const next = servers.all().find((server) => !suspects.includes(server));
+    if (!this.#probesAll && next !== undefined) {
+      const sentAt = clock.monotonic();
+      const ages = await this.#probe(new Set([...used, next]));
+      if ([...ages.values()].some(isCurrent)) return { ages, sentAt };
+    }
+
+    const sentAt = clock.monotonic();
+    const ages = await this.#probe(new Set([...used, ...servers.all().slice(0, candidatesMax)]));
+    return { ages, sentAt };
   }
 
   async #probe(servers: ReadonlySet<KnownServer>): Promise<Ages> {
