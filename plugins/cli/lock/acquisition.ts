@@ -15,7 +15,7 @@ import { utf8 } from "../../../core/values/bytes.ts";
 import type { Api } from "../api/api.ts";
 import { type KvPair, readPairs, type WatchPairsResult, writePair } from "../api/kv.ts";
 import type { PreviousHolders } from "./predecessors.ts";
-import { isTemporary, type LockSession, retryPause } from "./session.ts";
+import { isRateLimited, isTemporary, type LockSession, retryPause } from "./session.ts";
 
 /**
  * The fence, or why there is none. "taken" lasts until the keys change, "delayed" can end without
@@ -28,6 +28,7 @@ export type LockStatus = "held" | "lost" | "replaced";
 
 export interface Lockable {
   read(query: QueryParameters, cancel: Cancel): Promise<WatchPairsResult>;
+  /** Also completes an earlier attempt that a rate limit has interrupted. */
   attempt(pairs: readonly KvPair[]): Promise<AcquireResult>;
   standing(pairs: readonly KvPair[]): LockStatus;
   release(): Promise<void>;
@@ -41,17 +42,32 @@ export interface AcquisitionContext {
   readonly predecessors: PreviousHolders;
 }
 
-/** The longest time that a read asks the agent to block. */
+/** The time that an ordinary read asks the agent to block. */
 const readWait: Millis = 4_000;
 /**
  * One connection can hang while renewals succeed on another. This limit, a second read and the
  * child's grace period fit into the time for which contenders wait for a former holder.
  */
 const responseTimeout: Millis = 8_000;
+/** The longest wait that agents allow by default. They add up to a sixteenth to it. */
+const longReadWait: Millis = 600_000;
+const longResponseTimeout: Millis = longReadWait + longReadWait / 16 + responseTimeout;
 const releaseAttemptsMax = 12;
 
 /** Resolves with the fence, or with undefined after `stop` or the monotonic time `deadline`. */
 export async function acquire(lockable: Lockable, clock: Clock, deadline: Millis, stop: Cancel): Promise<bigint | undefined> {
+  for (;;) {
+    try {
+      return await contend(lockable, clock, deadline, stop);
+    } catch (error) {
+      const left = deadline - clock.monotonic();
+      if (!isRateLimited(error) || left <= 0) throw error;
+      await pause(clock, Math.min(left, retryPause), stop);
+    }
+  }
+}
+
+async function contend(lockable: Lockable, clock: Clock, deadline: Millis, stop: Cancel): Promise<bigint | undefined> {
   let query: QueryParameters = {};
   while (!stop.aborted) {
     const read: WatchPairsResult | undefined = await readInTime(lockable, clock, query, stop).catch((error: unknown) => {
@@ -70,10 +86,16 @@ export async function acquire(lockable: Lockable, clock: Clock, deadline: Millis
   return undefined;
 }
 
-function readInTime(lockable: Lockable, clock: Clock, query: QueryParameters, stop: Cancel): Promise<WatchPairsResult> {
+function readInTime(
+  lockable: Lockable,
+  clock: Clock,
+  query: QueryParameters,
+  stop: Cancel,
+  timeout = responseTimeout,
+): Promise<WatchPairsResult> {
   const cancel = new CancelSource();
   const end = abortWith(stop, cancel);
-  return withTimeout(clock, responseTimeout, lockable.read(query, cancel), "failed to read lock: no answer in time").finally(end);
+  return withTimeout(clock, timeout, lockable.read(query, cancel), "failed to read lock: no answer in time").finally(end);
 }
 
 /** Tries until the lease ends, because a lock that is not released keeps others out for long. */
@@ -107,29 +129,71 @@ interface Monitor {
   onReplaced(): void;
 }
 
-/** Follows an acquired lock until `stop`. The lease covers an agent that does not answer. */
+/**
+ * Follows an acquired lock until `stop`. The lease covers an agent that does not answer.
+ *
+ * Two blocking queries run side by side. The short one reveals a connection that hangs. The long
+ * one still sees the loss of the key while a rate limit rejects new reads, because it was admitted
+ * earlier. So a 429 ends the lock only if the long query cannot be started either.
+ */
 export async function monitor(
   lockable: Lockable,
   { clock, retriesMax, onLost, onReplaced }: Monitor,
   stop: Cancel,
 ): Promise<void> {
-  let failures = 0;
-  let query: QueryParameters = {};
-  while (!stop.aborted) {
-    try {
-      const { pairs, index } = await readInTime(lockable, clock, { consistent: "", ...query }, stop);
-      const standing = lockable.standing(pairs);
-      if (standing !== "held") onLost("its key or its session was removed");
-      if (standing === "replaced") return onReplaced();
-      failures = 0;
-      query = { index, wait: `${readWait}ms` };
-    } catch (error) {
-      if (stop.aborted) return;
-      if (!isTemporary(error) || failures++ >= retriesMax) onLost(messageOf(error));
-      query = {};
-      await pause(clock, retryPause, stop);
+  const ended = new CancelSource();
+  abortWith(stop, ended);
+  let lastIndex: WatchPairsResult["index"] | undefined;
+  /** The failures of the long query since the last read of either kind that succeeded. */
+  let longFailures = 0;
+
+  async function check(wait: Millis): Promise<void> {
+    const blocking = wait > 0 && lastIndex !== undefined ? { index: lastIndex, wait: `${wait}ms` } : {};
+    const timeout = blocking.wait !== undefined && wait === longReadWait ? longResponseTimeout : responseTimeout;
+    const { pairs, index } = await readInTime(lockable, clock, { consistent: "", ...blocking }, ended, timeout);
+    const standing = lockable.standing(pairs);
+    lastIndex = index;
+    longFailures = 0;
+
+    if (standing === "held" || ended.aborted) return;
+    onLost("its key or its session was removed");
+    if (standing !== "replaced") return;
+    ended.abort();
+    onReplaced();
+  }
+
+  async function repeatShortQuery(): Promise<void> {
+    let failures = 0;
+    let wait = 0;
+    while (!ended.aborted) {
+      try {
+        await check(wait);
+        failures = 0;
+        wait = readWait;
+      } catch (error) {
+        if (ended.aborted) return;
+        if (!isRateLimited(error)) failures++;
+        const count = isRateLimited(error) ? longFailures : failures;
+        if (!isTemporary(error) || count > retriesMax) onLost(messageOf(error));
+        wait = 0;
+        await pause(clock, retryPause, ended);
+      }
     }
   }
+
+  /** Its failures alone end no lock, because many proxies close a request that waits this long. */
+  async function repeatLongQuery(): Promise<void> {
+    while (!ended.aborted) {
+      try {
+        await check(longReadWait);
+      } catch {
+        longFailures++;
+        await pause(clock, retryPause, ended);
+      }
+    }
+  }
+
+  await Promise.all([repeatShortQuery(), repeatLongQuery()]);
 }
 
 /** Waits for `work` and adds `what` to the text of an error. */

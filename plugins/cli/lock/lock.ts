@@ -33,10 +33,11 @@ export class Lock implements Lockable {
   }
 
   async attempt([pair]: readonly KvPair[]): Promise<AcquireResult> {
-    const { predecessors } = this.#contender;
+    const { predecessors, session } = this.#contender;
     if (pair !== undefined && pair.flags !== lockFlag) throw new Error(conflict);
-    predecessors.see(pair?.session ? [pair.session] : []);
-    if (pair?.session) return "taken";
+    const others = pair?.session && pair.session !== session.id ? [pair.session] : [];
+    predecessors.see(others);
+    if (others.length > 0) return "taken";
     if ((await predecessors.stopping()).length > 0) return "delayed";
     return (
       (await withErrorContext("failed to acquire lock", acquireKey(this.#contender, this.#key, { flags: lockFlag }))) ?? "delayed"

@@ -64,6 +64,7 @@ export class Semaphore implements Lockable {
     const pair = this.#find(pairs);
     const { limit, holders } = this.#decode(pair);
     if (limit !== this.#limit) throw new Error(`semaphore limit conflict (lock: ${limit}, local: ${this.#limit})`);
+    if (this.standing(pairs) === "held") return this.#enter("held");
     if (!isAlive(session.id, pairs)) await this.#enter("");
     const living = [...holders].filter((holder) => isAlive(holder, pairs));
     const dead = [...holders].filter((holder) => !living.includes(holder));

@@ -43,6 +43,12 @@ export function isTemporary(error: unknown): boolean {
   return status === undefined || status === 429 || status >= 500;
 }
 
+/** True if the agent has responded with 429, and so has not executed the request. */
+export function isRateLimited(error: unknown): boolean {
+  if (error instanceof ApiError) return error.status === 429;
+  return error instanceof Error && isRateLimited(error.cause);
+}
+
 export async function createLockSession(api: Api, clock: Clock, { name, node, behavior }: SessionOptions): Promise<LockSession> {
   const put = (path: string, limit: Millis, body = "") => {
     const cancel = new CancelSource();

@@ -122,6 +122,49 @@ for (const [kind, limit] of [
       assert.equal(children.length, 1);
     });
 
+    it(`consul lock keeps a ${kind} while new reads get 429, and still sees at once that its key is deleted`, async () => {
+      const { agent, on, kv, children } = await start(limit, ["-monitor-retry=0"]);
+      await quiet();
+      on(/GET .*kv/, () => 429);
+      await passSeconds(agent, 30);
+      assert.deepEqual(only(children).signals, []);
+      kv({ op: "delete", key: "a/.lock" });
+      await quiet();
+      assert.deepEqual(only(children).signals, ["SIGTERM"]);
+    });
+
+    it(`consul lock gives up a ${kind} if 429 responses leave it without any query of the key`, async () => {
+      const { agent, on, set, session, children } = await start(limit);
+      await quiet();
+      on(/GET .*kv/, () => 429);
+      set(`${slots(session().id)} `);
+      await passSeconds(agent, 2);
+      assert.deepEqual(only(children).signals, []);
+      await passSeconds(agent, 2);
+      assert.deepEqual(only(children).signals, ["SIGTERM"]);
+    });
+
+    it(`consul lock keeps a ${kind} behind a proxy that fails its long blocking queries`, async () => {
+      const { agent, on, children } = await start(limit, ["-monitor-retry=0"]);
+      on(/wait=600000ms/, () => 504);
+      await passSeconds(agent, 10);
+      assert.deepEqual(only(children).signals, []);
+    });
+
+    it(`consul lock acquires the last free place of a ${kind} whichever request gets a 429`, async () => {
+      for (let rejected = 1; rejected <= 3 * limit; rejected++) {
+        const { agent, on, occupy, set, children } = await start(limit);
+        if (limit > 1) {
+          occupy();
+          set(slots(first));
+        }
+        let requests = 0;
+        on(/kv/, () => ++requests === rejected && 429);
+        await passSeconds(agent, 1);
+        assert.equal(children.length, 1, `request ${rejected}`);
+      }
+    });
+
     type Run = Awaited<ReturnType<typeof start>>;
     const cleanups: readonly [string, RegExp, (run: Run) => unknown, RegExp][] = [
       ["another has taken", /destroy/, ({ occupy }) => occupy(), /Cleanup aborted/],
@@ -230,7 +273,7 @@ describe("consul lock with an agent that fails", () => {
       const { agent, on, set, children } = await start(1, ["-monitor-retry=2"]);
       await quiet();
       for (const round of signals.length ? ["first"] : ["first", "second"]) {
-        on(/kv/, () => status, times);
+        on(/kv(?!.*wait=600000ms)/, () => status, times);
         set(round);
         await passSeconds(agent, 2);
       }
