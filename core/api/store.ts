@@ -96,6 +96,14 @@ export const behindAfter: Millis = 3000;
 export const outageHoldTimeout: Millis = 500;
 
 /**
+ * How long a write still waits for a former leader once a successor leads. Only the former leader
+ * can tell the write's outcome, and it does so if it was merely paused.
+ */
+export function formerLeaderTimeout(rpcHoldTimeout: Millis): Millis {
+  return rpcHoldTimeout / 2;
+}
+
+/**
  * How far a materialized view can be behind the leader without knowing it. Before that, the view's
  * server notices that it has no leader, or the client that its connection is dead.
  */

@@ -153,6 +153,61 @@ describe("a leader that falls silent", () => {
   );
 });
 
+describe("a pending write", () => {
+  simulated("a pending write at a silent leader ends within 4 s of the successor's first write", async (cluster) => {
+    const { world, leader, follower, other, client } = cluster;
+    const writers = [follower, other, client].map(({ agent, host }) => createKeysUntil(world, agent, host.name, world.now + 500));
+    await Promise.all(writers);
+    // The leader replicates the writes, but no disk stores them before it falls silent.
+    for (const { host } of [leader, follower, other]) host.disk.faults.stalledUntil = world.now + 100;
+    const writes = [follower, client].map(({ agent }) => assert.rejects(put(agent, "k", "old"), /leadership lost/));
+    await sleep(world, 50);
+    leader.host.pause();
+    await put(other.agent, "k", "new");
+    await assertWithin(world, 4 * second, Promise.all(writes));
+
+    leader.host.resume();
+    await sleep(world, 2 * second);
+    assert.equal(await get(other.agent, "k"), "new");
+  });
+
+  simulated("a pending write succeeds after a pause of 4.8 s of a leader that has no successor", async (cluster) => {
+    const { world, leader, follower, client } = cluster;
+    await leader.agent.store.write({ kind: "restoreDiscard", id: "lengthens the timeout" });
+    const writers = [follower, client].map(({ agent, host }) => createKeysUntil(world, agent, host.name, world.now + second));
+    await Promise.all([...writers, sleep(world, 500).then(() => pauseFor(world, leader, 4800))]);
+    assert.equal(currentLeader(cluster), leader);
+  });
+});
+
+describe("a slow network between the servers", () => {
+  simulated("reads and renewals do not wait behind large writes on a slow network", async (cluster) => {
+    const { world, leader, follower, client } = cluster;
+    const session = await createSession(client.agent, "c1", "10s");
+    world.network.faults.linkDelay = () => 40;
+    const value = "x".repeat(270_000);
+    const writes = [leader, follower].flatMap(({ agent }) => Array.from({ length: 16 }, () => put(agent, "large", value)));
+    await sleep(world, 10);
+    const small = [get(leader.agent, "founded", "consistent"), follower.agent.store.renewSession(session)];
+    await assertWithin(world, 400, Promise.all(small));
+    await Promise.all(writes);
+  });
+});
+
+describe("a network fault between all servers", () => {
+  for (const duration of [3300, 6500])
+    simulated(`writes resume within 1.5 s after a network fault of ${duration} ms between all servers`, async (cluster) => {
+      const { world, leader } = cluster;
+      await leader.agent.store.write({ kind: "restoreDiscard", id: "lengthens the timeout" });
+      await sleep(world, 200);
+      world.network.faults.cut = () => true;
+      await sleep(world, duration);
+      world.network.faults.cut = () => false;
+      await assertWithin(world, 1500, put(leader.agent, "k", "v"));
+      assert.equal(linesWith(cluster, "election won").length, duration < 5 * second ? 0 : 1);
+    });
+});
+
 describe("a leader that only pauses", () => {
   for (const duration of [900, 1500, 4000])
     simulated(`a pause of the leader for ${duration} ms fails no write at any agent, and applies none twice`, async (cluster) => {

@@ -11,8 +11,9 @@
  *   the server's `request_limits` refuse the call      nothing was done: again, with backoff
  *   anything else the server says                      its answer
  *
- * A write that was sent to a silent server cannot be repeated, and hangs until gossip reports the
- * failure. So a write pings its server first, unless that has responded a moment ago.
+ * A write that was sent to a silent server cannot be repeated, and waits until gossip reports the
+ * failure, or a successor leads (write-monitor.ts). So a write pings its server first, unless that
+ * has responded a moment ago.
  *
  * The last error names the real cause. It is `No cluster leader` only if a server responds that has
  * no leader, and otherwise the reason why the connection fails.
@@ -29,6 +30,7 @@ import {
   AgentError,
   dialPrefix,
   hasErrorCode,
+  leadershipLostMessage,
   messageOf,
   noKnownServersMessage,
   noLeader,
@@ -47,6 +49,7 @@ import { isConsulMethod } from "./consul-methods.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
 import { isCurrent, type MonitoredRead, type ServerMonitor } from "./server-monitor.ts";
 import type { SilenceDetector } from "./silence-detector.ts";
+import type { MonitoredWrite, WriteMonitor } from "./write-monitor.ts";
 
 export interface ServerCallsOptions {
   readonly client: RpcClient;
@@ -55,6 +58,8 @@ export interface ServerCallsOptions {
   /** By default, responses have no limit. */
   readonly responses?: ResponseBudget | undefined;
   readonly silence: Pick<SilenceDetector, "onCall">;
+  /** By default, a write waits until its connection ends. */
+  readonly writes?: Pick<WriteMonitor, "add">;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -170,6 +175,8 @@ export class ServerCalls {
       const needsPing = !isRead && rejectReason === undefined && !servers.hasRespondedSince(server, sentAt - responseAgeMax);
       const pingFailure = needsPing ? await this.#ping(server, { begun, timeout, cancel }) : undefined;
       const read = isRead ? monitor.add(server, { needsLeader, isBlocking, failsFast, begun, cancel }) : undefined;
+      const write = isRead ? undefined : this.#options.writes?.add(server, cancel);
+      const monitored = read ?? write;
       const readReply: ReadBody<Reply> = (reader, onStreaming) =>
         readBody(reader, () => {
           onStreaming?.();
@@ -181,16 +188,16 @@ export class ServerCalls {
       try {
         if (pingFailure !== undefined) throw pingFailure.error;
         if (!isBlocking) silence.onCall(server);
-        const options = { timeout, cancel: read?.cancel ?? cancel, onReceived };
+        const options = { timeout, cancel: monitored?.cancel ?? cancel, onReceived };
         const reply = await client.receive(server.address, method, args, readReply, options);
-        read?.release();
+        monitored?.release();
         servers.markResponsive(server);
         return reply;
       } catch (error) {
-        read?.release();
+        monitored?.release();
         if (error === noRoom) throw error;
         responses.release(response);
-        const failure = pingFailure ?? explainOutcome(read, server, client) ?? explain(error);
+        const failure = pingFailure ?? explainOutcome(read, server, client) ?? explainWrite(write) ?? explain(error);
         if (failure.kind === "cancelled") throw failure.error;
         if (isRetryElsewhereError(failure.error)) {
           servers.failed(server);
@@ -338,6 +345,12 @@ function explainOutcome(read: MonitoredRead | undefined, { name, address }: Know
   }
   const message = `${callPrefix}the server ${name} is behind or does not answer`;
   return { kind: "lost", error: new AgentError("connection-closed", { message }) };
+}
+
+/** Undefined unless the monitor has failed the write. */
+function explainWrite(write: MonitoredWrite | undefined): Failure | undefined {
+  if (write?.isLeaderReplaced !== true) return undefined;
+  return { kind: "lost", error: new AgentError("leadership-lost", { message: callPrefix + leadershipLostMessage }) };
 }
 
 function explain(thrown: unknown): Failure {

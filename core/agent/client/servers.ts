@@ -28,6 +28,7 @@ import { type KnownServer, ServerList } from "./server-list.ts";
 import { candidatesMax, isCurrent, ServerMonitor } from "./server-monitor.ts";
 import { SilenceDetector } from "./silence-detector.ts";
 import { ClientStore, type ClientStoreOptions } from "./store.ts";
+import { WriteMonitor } from "./write-monitor.ts";
 
 export interface ClientRpcStackOptions extends Pick<ClientStoreOptions, "usesViews" | "hasAcls" | "cacheBudget"> {
   readonly streams: Streams;
@@ -68,6 +69,7 @@ export class ClientRpcStack {
   readonly #servers: ServerList;
   readonly #monitor: ServerMonitor;
   readonly #silence: SilenceDetector;
+  readonly #writes: WriteMonitor;
   readonly #streams: Streams;
 
   constructor(options: ClientRpcStackOptions) {
@@ -82,11 +84,16 @@ export class ClientRpcStack {
         return hasErrorCode(error, "no-leader");
       }
     };
-    const leaderOf = ({ address }: KnownServer): Promise<string> =>
-      client
+    let lastLeader = "";
+    const leaderOf = async ({ address }: KnownServer): Promise<string> => {
+      const leader = await client
         .call(address, leaderCall.method, {}, { timeout: pingTimeout })
         .then(leaderCall.result)
         .catch(() => "");
+      if (leader !== "") lastLeader = leader;
+      return leader;
+    };
+    const bytesReceivedFrom = ({ address }: KnownServer): number => client.bytesReceivedFrom(address);
     const onRemoved = ({ address }: KnownServer): void => {
       if (servers.size === 0) onEmpty?.();
       // Blocking queries at a server that hangs would wait until the connection times out.
@@ -107,7 +114,7 @@ export class ClientRpcStack {
     this.#monitor = new ServerMonitor({ clock, servers, holdTimeout, ageOf: (server) => this.#ageOf(server) });
     this.#silence = new SilenceDetector({
       clock,
-      bytesReceivedFrom: ({ address }) => client.bytesReceivedFrom(address),
+      bytesReceivedFrom,
       ping,
       findAlternative: (server) => this.#findAlternative(server),
       onSilent: (server, alternative) => {
@@ -116,12 +123,22 @@ export class ClientRpcStack {
         this.#monitor.onSilent(server);
       },
     });
+    this.#writes = new WriteMonitor({
+      clock: this.#clock,
+      servers,
+      silence: this.#silence,
+      bytesReceivedFrom,
+      leaderOf,
+      lastLeader: () => lastLeader,
+      holdTimeout,
+    });
     this.calls = new ServerCalls({
       client,
       servers,
       monitor: this.#monitor,
       responses: options.responses,
       silence: this.#silence,
+      writes: this.#writes,
       clock,
       random: random.fork("calls"),
       logger,
@@ -259,6 +276,7 @@ export class ClientRpcStack {
     this.store.stop(reason);
     this.#monitor.stop();
     this.#silence.stop();
+    this.#writes.stop();
     this.#servers.stop();
     await this.#client.close();
   }

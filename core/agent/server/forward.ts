@@ -15,16 +15,17 @@
  * them. When it no longer leads, idempotent requests fail with `no-leader` at once, and go to its
  * successor. So does a write, as soon as the successor's log shows that the old leader appended
  * nothing after the write was sent. Otherwise its outcome is unknown, and the old leader may still
- * answer. When another server has led for `rpc_hold_timeout`, such a write fails.
+ * answer. When another server has led for half of `rpc_hold_timeout`, such a write fails.
  */
 
+import { formerLeaderTimeout } from "../../api/store.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { cancelledError } from "../../errors/cancellation.ts";
 import { AgentError, dialPrefix, leadershipLostMessage, noLeader, shuttingDown, tooManyHeldError } from "../../errors/errors.ts";
 import { backoffDelay } from "../../limits/backoff.ts";
 import type { RefusalLog } from "../../limits/refusal-log.ts";
 import { isRetryLaterError, requestLimitBackoff } from "../../limits/request-limit-errors.ts";
-import type { Clock, Timer } from "../../ports/mod.ts";
+import { type Clock, pauseAwareClock, type Timer } from "../../ports/clock.ts";
 import { delayedCancel } from "../../time/delayed-cancel.ts";
 import type { Cancel } from "../../types/cancel.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
@@ -80,7 +81,7 @@ interface Pending {
   readonly repeatable: boolean;
   readonly position: WritePosition | undefined;
   readonly fail: (error: unknown) => void;
-  /** Fails the request when it fires. Set while a server other than `leader` is the leader. */
+  /** Fails the request when it fires. Set once another server has replaced `leader`. */
   timer: Timer | undefined;
 }
 
@@ -163,32 +164,34 @@ export class LeaderForwarder {
    * Called when the leader changes or is lost, and when this server can no longer write to disk.
    */
   onLeader(): void {
-    const { clock, currentConfig, raft } = this.#options;
+    const { raft } = this.#options;
     const leader = raft.leader();
-    for (const pending of [...this.#pending]) {
-      if (pending.leader === leader) continue;
-      if (pending.repeatable) pending.fail(noLeader());
-      else if (leader !== undefined)
-        pending.timer ??= clock.after(currentConfig().rpcHoldTimeout, () =>
-          pending.fail(new AgentError("leadership-lost", { message: leadershipLostMessage })),
-        );
-    }
+    for (const pending of [...this.#pending]) if (pending.repeatable && pending.leader !== leader) pending.fail(noLeader());
     if (leader === undefined && raft.writeFailure === undefined) return;
     for (const held of [...this.#held]) held.release();
   }
 
-  /** True if a write with a position still waits for a leader that another one has replaced. */
-  get hasWritesAtFormerLeader(): boolean {
-    return [...this.#pending].some(({ position, timer }) => position !== undefined && timer !== undefined);
-  }
-
   /**
-   * Repeats each write that the former leader can no longer commit, by failing it with `no-leader`.
-   * The commit index must be current.
+   * Ends the writes that wait for a leader that another one has replaced. A write that can no
+   * longer be committed is repeated, and the others get a deadline. `catchUp` resolves when the
+   * commit index is current.
    */
-  resendSupersededWrites(): void {
-    for (const { position, fail } of [...this.#pending])
-      if (position !== undefined && this.#options.raft.isSuperseded(position)) fail(noLeader());
+  async settleWritesAtFormerLeader(catchUp: () => Promise<void>): Promise<void> {
+    const { clock, currentConfig, raft } = this.#options;
+    const successor = raft.leader();
+    const writes = [...this.#pending].filter(({ leader }) => leader !== successor);
+    if (successor === undefined || writes.length === 0) return;
+
+    // After an error, the next change of the leader tries again, or the writes time out.
+    await catchUp().catch(() => undefined);
+
+    const timeout = formerLeaderTimeout(currentConfig().rpcHoldTimeout);
+    const error = new AgentError("leadership-lost", { message: leadershipLostMessage });
+    for (const write of writes) {
+      if (!this.#pending.has(write)) continue;
+      if (write.position !== undefined && raft.isSuperseded(write.position)) write.fail(noLeader());
+      else write.timer ??= pauseAwareClock(clock).after(timeout, () => write.fail(error));
+    }
   }
 
   /** Rejects all waiting requests with `closed`. */

@@ -331,13 +331,7 @@ export class ServerStore implements StoreApi {
   onLeader(): void {
     this.#forwarder.onLeader();
     this.#readBarrier.onLeader();
-    if (this.#forwarder.hasWritesAtFormerLeader) void this.#resendSupersededWrites();
-  }
-
-  async #resendSupersededWrites(): Promise<void> {
-    // After an error, the next change of the leader tries again, or the writes time out.
-    await this.#readBarrier.reach("default").catch(() => undefined);
-    this.#forwarder.resendSupersededWrites();
+    void this.#forwarder.settleWritesAtFormerLeader(() => this.#readBarrier.reach("default"));
   }
 
   stop(): void {
