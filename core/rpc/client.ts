@@ -41,6 +41,8 @@ export interface CallOptions {
    */
   readonly timeout?: Millis;
   readonly cancel?: Cancel | undefined;
+  /** Called when there is a connection. A call that ends earlier has sent nothing. */
+  readonly onSending?: () => void;
   /** Called as the response arrives. If it throws, the call ends with that error. */
   readonly onReceived?: (length: number) => void;
 }
@@ -91,6 +93,7 @@ export class RpcClient {
       session = this.#open.get(opening) ?? (await unless(options.cancel, opening));
     }
     const callStream = take(session);
+    options.onSending?.();
     const receivedBefore = session.bytesReceived;
     callStream.reader.onChunk = options.onReceived;
     const stop = (error: Error) => callStream.stream.abort(error);

@@ -177,6 +177,10 @@ export class ServerCalls {
       const read = isRead ? monitor.add(server, { needsLeader, isBlocking, failsFast, begun, cancel }) : undefined;
       const write = isRead ? undefined : this.#options.writes?.add(server, cancel);
       const monitored = read ?? write;
+      let isSent = false;
+      const onSending = (): void => {
+        isSent = true;
+      };
       const readReply: ReadBody<Reply> = (reader, onStreaming) =>
         readBody(reader, () => {
           onStreaming?.();
@@ -188,7 +192,7 @@ export class ServerCalls {
       try {
         if (pingFailure !== undefined) throw pingFailure.error;
         if (!isBlocking) silence.onCall(server);
-        const options = { timeout, cancel: monitored?.cancel ?? cancel, onReceived };
+        const options = { timeout, cancel: monitored?.cancel ?? cancel, onSending, onReceived };
         const reply = await client.receive(server.address, method, args, readReply, options);
         monitored?.release();
         servers.markResponsive(server);
@@ -197,7 +201,7 @@ export class ServerCalls {
         monitored?.release();
         if (error === noRoom) throw error;
         responses.release(response);
-        const failure = pingFailure ?? explainOutcome(read, server, client) ?? explainWrite(write) ?? explain(error);
+        const failure = pingFailure ?? explainOutcome(read, server, client) ?? explainWrite(write, isSent) ?? explain(error);
         if (failure.kind === "cancelled") throw failure.error;
         if (isRetryElsewhereError(failure.error)) {
           servers.failed(server);
@@ -348,9 +352,10 @@ function explainOutcome(read: MonitoredRead | undefined, { name, address }: Know
 }
 
 /** Undefined unless the monitor has failed the write. */
-function explainWrite(write: MonitoredWrite | undefined): Failure | undefined {
+function explainWrite(write: MonitoredWrite | undefined, isSent: boolean): Failure | undefined {
   if (write?.isLeaderReplaced !== true) return undefined;
-  return { kind: "lost", error: new AgentError("leadership-lost", { message: callPrefix + leadershipLostMessage }) };
+  const error = new AgentError("leadership-lost", { message: callPrefix + leadershipLostMessage });
+  return { kind: isSent ? "lost" : "undone", error };
 }
 
 function explain(thrown: unknown): Failure {
