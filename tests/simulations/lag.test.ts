@@ -320,17 +320,25 @@ describe("a partition", () => {
     assert.ok(world.now - begun > 6 * second, `the write waited for ${world.now - begun} ms`);
   });
 
-  simulated("after an outage has ended, a consistent read at a client agent outlasts an election again", async (cluster) => {
-    const { world, leader, client } = cluster;
-    const { outcomes } = await startWatches(world, client.agent);
-    isolate(world, client);
-    await outcomes;
-    isolate(world);
-    await sleep(world, 60 * second);
-    leader.host.crash("process");
-    world.network.faults.linkDelay = () => 400;
-    assert.equal(await get(client.agent, "watched", "consistent"), "1");
-  });
+  simulated(
+    "after an outage has ended, a consistent read at a client agent outlasts an election again",
+    async (cluster) => {
+      const { world, leader, client } = cluster;
+      const { outcomes } = await startWatches(world, client.agent);
+      isolate(world, client);
+      await outcomes;
+      isolate(world);
+      await sleep(world, 60 * second);
+      leader.host.crash("process");
+      world.network.faults.linkDelay = () => 400;
+      // Such links carry fewer writes than a leader sends heartbeats, so the delay must end.
+      void sleep(world, 2 * second).then(() => Object.assign(world.network.faults, { linkDelay: () => 0 }));
+      const begun = world.now;
+      assert.equal(await get(client.agent, "watched", "consistent"), "1");
+      assert.ok(world.now - begun > 2 * second, "the read has waited for the election");
+    },
+    3,
+  );
 
   simulated("the watches of a client agent move to another server if only the link to theirs is cut", async (cluster) => {
     const { world, leader, follower, client } = cluster;
