@@ -191,6 +191,8 @@ export class RaftState {
    * may be. −Infinity when there never was a leader.
    */
   lastLed: Millis;
+  /** When this server last ceased to lead. That is after `lastLed` if it had lost its majority. */
+  #steppedDownAt: Millis = Number.NEGATIVE_INFINITY;
   /**
    * Candidate or pre-candidate: the servers that granted their vote. A candidate's own vote is
    * added once it is durable.
@@ -408,8 +410,17 @@ export class RaftState {
     const { now, timing } = this;
     if (!this.mayCampaign)
       this.electionDeadline = this.leader === undefined ? Number.POSITIVE_INFINITY : now + 2 * timing.heartbeat;
-    else if (this.isSoleVoter && !this.membership.othersVoteSince(this.log.committed, this.id)) this.electionDeadline = now;
+    else if (this.#isAlone()) this.electionDeadline = now;
     else this.electionDeadline = now + this.#drawElectionTimeout();
+  }
+
+  /**
+   * True if this server need not wait for any other. A sole voter that hears a new leader waits,
+   * because the entries that reveal a conflict (conflict.ts) can arrive after the first heartbeat.
+   */
+  #isAlone(): boolean {
+    const awaitsEntries = this.leader !== undefined && this.matched === 0;
+    return this.isSoleVoter && !awaitsEntries && !this.membership.othersVoteSince(this.log.committed, this.id);
   }
 
   #drawElectionTimeout(): Millis {
@@ -428,7 +439,7 @@ export class RaftState {
     const { adaptiveTimeout, timing } = this;
     const isStoringVote = this.hardStateDurable < this.hardStateVersion;
     if (adaptiveTimeout === undefined || isStoringVote) return timing.election;
-    const withoutLeader = this.now - this.lastLed;
+    const withoutLeader = this.now - Math.max(this.lastLed, this.#steppedDownAt);
     const timeout = Math.min(timing.election, Math.max(adaptiveTimeout.min, withoutLeader));
     // The next round forgets the leader, and must come no later than with a fixed timeout.
     return this.leader === undefined ? timeout : Math.min(timeout, timing.heartbeat - withoutLeader / 2);
@@ -474,6 +485,7 @@ export class RaftState {
     if (leadership === undefined) return;
     this.leadership = undefined;
     this.lastLed = leadership.majorityLostAt ?? this.now;
+    this.#steppedDownAt = this.now;
     for (const read of leadership.reads) this.events.push({ kind: "readDropped", id: read.id });
   }
 
