@@ -215,8 +215,8 @@ export function decode(bytes: Bytes, limits?: DecodeLimits): Value {
  * Decodes the values that follow one another and fill `bytes`. Throws `Malformed`. Bytes in the
  * result are views of `bytes`.
  */
-export function decodeAll(bytes: Bytes): readonly Value[] {
-  const reader = new Reader(bytes, 0, valuesMin + Math.floor(bytes.length / bytesPerValue));
+export function decodeAll(bytes: Bytes, limits?: Pick<DecodeLimits, "valuesMax">): readonly Value[] {
+  const reader = new Reader(bytes, 0, limits?.valuesMax ?? valuesMin + Math.floor(bytes.length / bytesPerValue));
   const values: Value[] = [];
   while (reader.at < bytes.length) values.push(reader.value(0));
   return values;

@@ -150,8 +150,8 @@ export class ValueReader {
    * at most `bytesMax`. Throws `Malformed` as {@link value} does, and also when the source has
    * ended.
    */
-  async values(countMax: number, bytesMax: number): Promise<readonly Value[]> {
-    return decodeAll(await this.#several(1, countMax, bytesMax));
+  async values(countMax: number, bytesMax: number, limits?: Pick<DecodeLimits, "valuesMax">): Promise<readonly Value[]> {
+    return decodeAll(await this.#several(1, countMax, bytesMax), limits);
   }
 
   /** Like {@link values}, within a map. Each entry comes as a map of its own. */

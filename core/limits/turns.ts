@@ -39,21 +39,25 @@ export class Turns {
     await sharedQueueOf(this.#clock, this.#priority).next();
     this.#end = this.#clock.monotonic() + turnMax;
   }
+
+  /**
+   * Runs `steps` and returns their result. Calls `between` at the beginning of every further turn;
+   * an error that it throws ends the work.
+   */
+  async run<Result>(steps: Steps<Result>, between?: () => void): Promise<Result> {
+    let step = steps.next();
+    for (; step.done !== true; step = steps.next()) {
+      if (!this.over) continue;
+      await this.next();
+      between?.();
+    }
+    return step.value;
+  }
 }
 
-/**
- * Runs `steps` in turns and returns their result. Calls `between` at the beginning of every turn
- * but the first; an error that it throws ends the work.
- */
-export async function inTurns<Result>(clock: Clock, steps: Steps<Result>, between: () => void = () => {}): Promise<Result> {
-  const turns = new Turns(clock);
-  let step = steps.next();
-  for (; step.done !== true; step = steps.next()) {
-    if (!turns.over) continue;
-    await turns.next();
-    between();
-  }
-  return step.value;
+/** Runs `steps` as bulk work. See {@link Turns.run}. */
+export function inTurns<Result>(clock: Clock, steps: Steps<Result>, between?: () => void): Promise<Result> {
+  return new Turns(clock).run(steps, between);
 }
 
 /** A consumer decodes or compresses this many bytes in about one turn. */

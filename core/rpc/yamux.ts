@@ -83,7 +83,7 @@ export class YamuxSession {
   readonly #closed = new CancelSource();
   #nextId: number;
   #goneAway = false;
-  #isPaused = false;
+  #isWaitingForTurn = false;
   #pingValue = 0;
   #pingDeadline: Timer | undefined;
   #keepAlive: Timer | undefined;
@@ -154,7 +154,6 @@ export class YamuxSession {
 
   async #run(): Promise<void> {
     const reader = this.#reader;
-    const { host } = this.#dependencies.remote;
     try {
       // Most frames arrive in one piece, and then need no promise besides that of the read.
       while (!this.#closed.aborted && (reader.hasMore || (await reader.fill(1)))) {
@@ -168,9 +167,9 @@ export class YamuxSession {
           const length = head.type === frameType.data ? head.length : 0;
           this.#streamFrame(head, stream, reader.arrived >= length ? reader.take(length) : await this.#content(length));
         } else this.#sessionFrame(head);
-        if (this.#bufferedBytes > sessionBytesMax) await this.#pauseUntil(new Promise((resolve) => this.#whenConsumed(resolve)));
+        if (this.#bufferedBytes > sessionBytesMax) await new Promise<void>((resolve) => this.#whenConsumed(resolve));
         if (this.#controlBytes > controlBytesMax) await this.#blocked;
-        if (reader.hasMore && this.#mustWait()) await this.#pauseUntil(this.#turns.next(host, { cancel: this.#closed }));
+        if (reader.hasMore && this.#mustWait()) await this.#nextTurn();
       }
       this.close(new AgentError("connection-closed", { message: "EOF" }));
     } catch (error) {
@@ -184,11 +183,10 @@ export class YamuxSession {
     return this.#reader.arrived > unscheduledBytesMax ? this.#turns.over : this.#turns.mustWait();
   }
 
-  /** Stops reading because this agent is behind, and not because of anything that the peer does. */
-  async #pauseUntil(ready: Promise<void>): Promise<void> {
-    this.#isPaused = true;
-    await ready;
-    this.#isPaused = false;
+  async #nextTurn(): Promise<void> {
+    this.#isWaitingForTurn = true;
+    await this.#turns.next(this.#dependencies.remote.host, { cancel: this.#closed });
+    this.#isWaitingForTurn = false;
   }
 
   /** Waits for the rest of a frame. */
@@ -326,7 +324,7 @@ export class YamuxSession {
   #armPingDeadline(): void {
     this.#pingDeadline = pauseAwareClock(this.#options.clock).after(writeTimeout, () => {
       // The reply may be among the frames that this agent has not had time to read.
-      if (this.#isPaused) this.#armPingDeadline();
+      if (this.#isWaitingForTurn) this.#armPingDeadline();
       else this.close(new AgentError("timeout", { message: "keepalive timeout" }));
     });
   }

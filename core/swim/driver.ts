@@ -356,7 +356,7 @@ export class GossipDriver {
 
     // Hundreds of streams may get their response at the same moment.
     const turns = this.#inboundTurns.of(stream.remote.host);
-    if (turns.over) await turns.next();
+    if (this.#inboundTurns.mustWait()) await turns.next();
     // Answer first, so that the other side does not have to wait for this member's merge.
     await this.#writeShared(stream, response);
 

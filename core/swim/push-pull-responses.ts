@@ -3,7 +3,7 @@
  * writes share one sync in group commit. So the cost does not grow with the rate of joins, and no
  * response is older than its request.
  */
-import { inTurns } from "../limits/turns.ts";
+import { Turns } from "../limits/turns.ts";
 import { type Clock, pause } from "../ports/clock.ts";
 import { CancelSource } from "../time/cancel-source.ts";
 import type { Millis } from "../types/ids.ts";
@@ -66,7 +66,8 @@ export class PushPullResponses {
 
       // memberlist repeats the flag of the request in its response, but no caller reads it there.
       const state = this.#localState(batch.some(({ join }) => join));
-      const response = inTurns(this.#clock, encodeStream({ kind: "pushPull", ...state }, this.#options));
+      // The interval limits this work, and a whole batch would time out behind other bulk work.
+      const response = new Turns(this.#clock, "normal").run(encodeStream({ kind: "pushPull", ...state }, this.#options));
       for (const { resolve } of batch) resolve(response);
       await Promise.allSettled([response]);
 

@@ -22,6 +22,8 @@ const streamBytesMax = 20 * 1024 * 1024;
  * kilobyte.
  */
 const smallValueBytesMax = 64 * 1024;
+/** For the claims that are decoded together. Each has about 20 values. */
+const claimsDecodeLimits = { valuesMax: 64 * rowsBetweenPauses };
 const frameHeadLength = 5;
 
 export type StreamMessage = ({ readonly kind: "pushPull" } & PushPull) | Ping | Ack | UserMessage | ErrorResponse;
@@ -115,7 +117,11 @@ async function readPushPull(reader: ValueReader, turns: StreamOptions["turns"]):
   let bytesLeft = streamBytesMax;
   while (members.length < count) {
     const { taken } = reader;
-    const values = await reader.values(Math.min(count - members.length, rowsBetweenPauses), smallValueBytesMax);
+    const values = await reader.values(
+      Math.min(count - members.length, rowsBetweenPauses),
+      smallValueBytesMax,
+      claimsDecodeLimits,
+    );
     bytesLeft -= Math.max(values.length * claimBytesMin, reader.taken - taken);
     if (bytesLeft < 0) throw new Malformed("remote state is larger than limit");
     for (const value of values) members.push(decodePushNodeState(value));

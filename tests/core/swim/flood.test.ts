@@ -1,5 +1,5 @@
 import { createClock } from "../../../adapters/node-api/system/clock.ts";
-import { Malformed } from "../../../core/codec/msgpack.ts";
+import { encodeAll, Malformed } from "../../../core/codec/msgpack.ts";
 import { sourceFromBytes } from "../../../core/codec/value-stream.ts";
 import type { Packet } from "../../../core/ports/datagrams.ts";
 import { type DriverPorts, GossipDriver } from "../../../core/swim/driver.ts";
@@ -58,6 +58,13 @@ describe("gossip under a flood", () => {
     });
     await assert.rejects(reading, { message: "no room" });
     assert.ok(pauses > 1 && charged < 1_000_000, `${charged} bytes with ${pauses} pauses`);
+  });
+
+  it("readStream rejects a member that is padded with thousands of values", async () => {
+    const padded = { Name: "a", Padding: Array(20_000).fill({}) };
+    const message = encodeAll(messageType.pushPull, { Join: true, Nodes: 1, UserStateLen: 0 }, padded);
+    const options = { sealer: { crypto: platformCrypto, keyring: new Keyring() }, verifyIncoming: true, compress: true };
+    await assert.rejects(readStream(sourceFromBytes(message), options), { message: /values/ });
   });
 
   it("GossipDriver drops the packets of an address that has used up its time, until other work has run", async () => {

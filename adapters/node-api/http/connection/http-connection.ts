@@ -599,7 +599,8 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
    */
   readonly #onEnd = (): void => {
     const hasGivenUp = this.#queued !== undefined && this.#owner.now() - this.since >= halfCloseDelayMax;
-    if (hasGivenUp) {
+    // A renewal still proves that its sender was alive.
+    if (hasGivenUp && !this.#owner.queues.isRenewal(peekTarget(this.#unread))) {
       this.#cancelWait?.abort(clientGoneError);
       this.destroy();
       return;

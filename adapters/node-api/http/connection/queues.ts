@@ -40,17 +40,17 @@ export class HttpQueues {
 
   /** Whether a new request must be refused instead of queued. A renewal is never refused. */
   refuses(client: Client, target: string): boolean {
-    if (!this.#requests.isOverloaded(sourceOf(client)) || this.#isRenewal(target)) return false;
+    if (!this.#requests.isOverloaded(sourceOf(client)) || this.isRenewal(target)) return false;
     logOverload(this.#refusals, client.address.host);
     return true;
   }
 
   #queueOf({ account }: Client, target: string): WorkQueue {
-    if (!this.#isRenewal(target)) return this.#requests;
+    if (!this.isRenewal(target)) return this.#requests;
     return account.isVerified ? this.#renewals : this.#unverifiedRenewals;
   }
 
-  #isRenewal(target: string): boolean {
+  isRenewal(target: string): boolean {
     return this.#renewalPaths.some((path) => target.startsWith(path));
   }
 }

@@ -155,15 +155,15 @@ describe("a server with more requests than it can handle", () => {
     assert.deepEqual(handled, ["/fast"]);
   });
 
-  it("the HTTP server drops a waiting request whose client closes its side after 2 s", async () => {
+  it("the HTTP server drops a waiting request whose client closes its side after 2 s, unless it is a renewal", async () => {
     const { handled, overload, connect, handle } = server();
     overload();
-    const socket = connect("10.0.0.1", get("/gone"));
+    const sockets = ["/gone", "/renew/a"].map((target) => connect("10.0.0.1", get(target)));
     overload(2000);
-    socket.emit("end");
+    for (const socket of sockets) socket.emit("end");
     connect("10.0.0.1", get("/fast"));
-    await handle(1);
-    assert.deepEqual(handled, ["/fast"]);
+    while (!handled.includes("/fast")) await handle(handled.length + 1);
+    assert.deepEqual(handled, ["/renew/a", "/fast"]);
   });
 
   it("the HTTP server handles a waiting request before it closes the connection for a shutdown", async () => {
