@@ -168,7 +168,13 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
       tls,
       proxies: proxyFromEnvironment(host.env),
       connect: async (to, options) =>
-        new SocketStream(await resourceExhaustion.outlast(() => connectSocket(clock, names, to, options), options.waitMax)),
+        new SocketStream(
+          await resourceExhaustion.outlast(
+            () => connectSocket(clock, names, to, options),
+            options.waitMax,
+            options.onResourceWait,
+          ),
+        ),
     }),
     bootId: () => import("./system/boot-id.ts").then(({ bootId }) => bootId()),
     async openStorage(dataDirectory) {

@@ -56,7 +56,6 @@ import { type Bytes, emptyBytes } from "../values/bytes.ts";
 import { proconsulVersion } from "../version.ts";
 import { reloadFailed, restartRequired } from "../warnings/configuration.ts";
 import { WarningGroup } from "../warnings/group.ts";
-import { resourcesExhausted } from "../warnings/resources.ts";
 import { Warnings } from "../warnings/warnings.ts";
 import { withDefaultAndRecoveryTokens } from "./acl/acl.ts";
 import { AgentCache } from "./cache/cache.ts";
@@ -673,7 +672,6 @@ export class Agent implements AgentApi {
       pluginTypes,
       agentTls: () => this.tls.forChecks(),
       outputMaxSize: () => this.#config.checkOutputMaxSize,
-      isShortOfResources: () => this.warnings.isRaised(resourcesExhausted),
       localState: this.#localState,
       nodeName: this.#config.nodeName,
       sessions: {

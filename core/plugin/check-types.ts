@@ -34,6 +34,8 @@ export interface RunLimits {
   readonly timeout: Millis;
   readonly outputBytesMax: number;
   readonly cancel: Cancel;
+  /** Called whenever the run has to wait, because the system is out of resources. */
+  readonly onResourceWait?: (() => void) | undefined;
 }
 
 export interface CheckOutcome {

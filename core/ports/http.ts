@@ -211,6 +211,8 @@ export interface HttpClientRequest {
    * have arrived, the response contains the bytes received so far, and `truncated` is set.
    */
   readonly bodyMayBreakOff?: boolean;
+  /** Called whenever the request has to wait, because the system is out of resources. */
+  readonly onResourceWait?: (() => void) | undefined;
 }
 
 /** A response with its body. `truncated` is true if the body exceeded the request's limit. */

@@ -112,6 +112,8 @@ export interface ProcessCommand {
    * Default: the output is closed, and the run ends.
    */
   readonly onOverdue?: (output: Bytes, outputBytesTotal: number) => void;
+  /** Called whenever the command has to wait, because the system is out of resources. */
+  readonly onResourceWait?: (() => void) | undefined;
 }
 
 /** How the process of `ProcessRunner.run` has ended, and what it has written. */

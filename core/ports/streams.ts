@@ -38,6 +38,8 @@ export interface Streams {
 interface ConnectOptions {
   readonly timeout: Millis;
   readonly cancel?: Cancel;
+  /** Called whenever the connection has to wait, because the system is out of resources. */
+  readonly onResourceWait?: (() => void) | undefined;
   /**
    * The IP address of this machine that the connection comes from. By default, and for targets of
    * the other family, the system chooses one.

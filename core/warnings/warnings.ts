@@ -122,13 +122,6 @@ export class Warnings implements WarningSink {
     if (bySubject.size === 0) this.#raised.delete(type.code);
   }
 
-  /** Whether the problem exists now, even if it is too recent to be listed. */
-  isRaised(type: WarningType): boolean {
-    const now = this.#clock.monotonic();
-    const ofType = [...(this.#raised.get(type.code)?.values() ?? [])];
-    return ofType.some((raised) => !hasExpired(raised, now));
-  }
-
   /**
    * Returns the root causes among the problems that have lasted longer than their delay. Critical
    * ones come first, then those with the most consequences, then the oldest.

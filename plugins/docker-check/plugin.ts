@@ -78,7 +78,7 @@ function posted(body: object): Partial<HttpClientRequest> {
 function createDockerClient(
   { clock, httpClient, host }: RunDependencies,
   container: string,
-  { timeout, cancel }: RunLimits,
+  { timeout, cancel, onResourceWait }: RunLimits,
 ): DockerClient {
   const { url, ...socket } = daemonAt(host?.env["DOCKER_HOST"] || host?.dockerHost || usualHost);
   const endsAt = clock.monotonic() + timeout;
@@ -91,6 +91,7 @@ function createDockerClient(
       timeout: Math.max(1, endsAt - clock.monotonic()),
       closeAfter: true,
       cancel,
+      onResourceWait,
       ...given,
     };
     const response = await httpClient?.request(request).catch((error: unknown) => {

@@ -30,8 +30,8 @@ export async function runOsService(
   if (processes === undefined || host?.serviceQuery === undefined) return unsupportedOutcome("OS service");
   const { osService: name } = definition;
   const { manager, argv, isMissing, stateOf, running, pending } = await host.serviceQuery(name);
-  const { timeout, cancel } = limits;
-  const result = await processes.run({ argv, env: { LC_ALL: "C" }, timeout, outputBytesMax }, cancel);
+  const { timeout, cancel, onResourceWait } = limits;
+  const result = await processes.run({ argv, env: { LC_ALL: "C" }, timeout, outputBytesMax, onResourceWait }, cancel);
   const failed = `Failed to query ${manager} for the service`;
   if (result.kind === "failed") return failureOutcome(result.error, true, `${failed}: ${messageOf(result.error)}`);
   const output = text(result.output);

@@ -38,13 +38,15 @@ describe("file descriptor exhaustion", () => {
       });
       const { port } = server.local as Address;
       const echo = await datagrams.bind(at, ({ from, payload }) => echo.send(from, payload.slice()));
+      const waited = new Set<string>();
+      const limitsOf = (name: string) => ({ timeout: ample, onResourceWait: () => void waited.add(name) });
       const taken = takeAll();
       const outcomes = Promise.all([
-        streams.connect({ host: "127.0.0.1", port }, { timeout: ample }).then((stream) => stream.abort(new Error("done"))),
-        httpClient.request({ method: "GET", url: `http://127.0.0.1:${port}/`, timeout: ample }),
+        streams.connect({ host: "127.0.0.1", port }, limitsOf("tcp")).then((stream) => stream.abort(new Error("done"))),
+        httpClient.request({ method: "GET", url: `http://127.0.0.1:${port}/`, ...limitsOf("http") }),
         datagrams.bind(at, () => {}).then((socket) => socket.close()),
         datagrams.exchange?.({ host: "127.0.0.1", port: echo.local.port }, utf8("asked"), { timeout: ample }),
-        processes.run({ argv: ["/bin/echo", "ran"], env: {}, timeout: ample, outputBytesMax: 100 }),
+        processes.run({ argv: ["/bin/echo", "ran"], env: {}, ...limitsOf("process"), outputBytesMax: 100 }),
         host.readFile("/dev/null"),
       ]);
       assert.ok(host.memory().residentBytes >= 0);
@@ -55,6 +57,7 @@ describe("file descriptor exhaustion", () => {
       assert.equal(text(response.body), "served");
       assert.deepEqual(command.kind === "exited" ? text(command.output) : command, "ran\n");
       assert.equal(result && text(result), "asked");
+      assert.deepEqual([...waited].sort(), ["http", "process", "tcp"]);
       await Promise.all([server.close(0), echo.close()]);
     },
   );

@@ -126,7 +126,7 @@ function routeTo(origin: string, { proxies, socketPaths, headers, tlsKey, readTl
     return connectAlongRoute(
       { clock, tls, proxies, connect: async () => plain },
       way,
-      settings,
+      settings === undefined ? {} : { tls: settings },
       connectTimeout,
       new CancelSource(),
     );

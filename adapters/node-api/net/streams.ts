@@ -36,6 +36,7 @@ export function createStreams({ clock, names, admission, resourceExhaustion, ope
         await resourceExhaustion.outlast(
           (left) => connectSocket(clock, names, to, { ...options, timeout: left }),
           options.timeout,
+          options.onResourceWait,
         ),
       ),
     resolve: (name) => names().resolve(name),

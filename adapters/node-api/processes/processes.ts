@@ -49,7 +49,7 @@ async function runWithRetries(
     return result;
   };
   try {
-    return await resourceExhaustion.outlast(attempt, command.timeout);
+    return await resourceExhaustion.outlast(attempt, command.timeout, command.onResourceWait);
   } catch (error) {
     return { kind: "failed", error: processStartError(programOf(command.argv), error) };
   }

@@ -45,9 +45,13 @@ export class ExhaustionRetrier {
 
   /**
    * Calls `act`, and retries while it fails for lack of resources, for up to `timeout` or a minute.
-   * `act` receives the remaining time. Rejects with its last error.
+   * `act` receives the remaining time. Rejects with its last error. Calls `onWait` before a pause.
    */
-  async outlast<Result>(act: (left: Millis) => Promise<Result>, timeout: Millis = retryTimeout): Promise<Result> {
+  async outlast<Result>(
+    act: (left: Millis) => Promise<Result>,
+    timeout: Millis = retryTimeout,
+    onWait?: () => void,
+  ): Promise<Result> {
     const began = this.#clock.monotonic();
     const deadline = began + Math.min(timeout, retryTimeout);
     for (let retries = 0; ; retries++) {
@@ -58,6 +62,7 @@ export class ExhaustionRetrier {
         if (!isResourceExhaustion(error) || this.#clock.monotonic() + pause >= deadline) throw error;
         this.log("The system is out of resources; waiting until some are free", { error: goErrorText(error) });
         this.#warnings.raise(resourcesExhausted, goErrorText(error));
+        onWait?.();
       }
       await new Promise<void>((resolve) => void this.#clock.after(pause, resolve));
     }

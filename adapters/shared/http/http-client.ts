@@ -106,7 +106,7 @@ async function exchangeOrRetry(
       if (!repeatable || cancel.aborted) throw error;
     }
   }
-  const opened = await connectAlongRoute(dependencies, route, request.tls, endsAt - dependencies.clock.monotonic(), cancel);
+  const opened = await connectAlongRoute(dependencies, route, request, endsAt - dependencies.clock.monotonic(), cancel);
   return exchange(pool, request, route, { stream: opened, reader: new ByteReader(opened) }, cancel);
 }
 

@@ -23,7 +23,12 @@ export interface HttpClientDependencies {
    */
   connect(
     to: Address | { readonly path: string },
-    options: { readonly timeout: Millis; readonly waitMax: Millis; readonly cancel: Cancel },
+    options: {
+      readonly timeout: Millis;
+      readonly waitMax: Millis;
+      readonly cancel: Cancel;
+      readonly onResourceWait?: (() => void) | undefined;
+    },
   ): Promise<ByteStream>;
 }
 
@@ -66,13 +71,13 @@ export function proxyAuthorization(proxy: HttpProxy | undefined): string {
 export async function connectAlongRoute(
   dependencies: HttpClientDependencies,
   route: DialRoute,
-  tls: HttpClientRequest["tls"],
+  { tls, onResourceWait }: Pick<HttpClientRequest, "tls" | "onResourceWait">,
   waitMax: Millis,
   cancel: Cancel,
 ): Promise<ByteStream> {
   if (cancel.aborted) throw cancel.reason;
   const { url, proxy } = route;
-  const connecting = dependencies.connect(route.to, { timeout: dialTimeout, waitMax, cancel });
+  const connecting = dependencies.connect(route.to, { timeout: dialTimeout, waitMax, cancel, onResourceWait });
   let stream = proxy === undefined ? await connecting : await connecting.catch(proxyFailed);
   const onAbort = (): void => stream.abort(cancel.reason as Error);
   cancel.addEventListener("abort", onAbort);

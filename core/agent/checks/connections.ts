@@ -181,7 +181,7 @@ async function connected<Result>(
   if (limits.cancel.aborted) onCancel();
   let stream: ByteStream | undefined;
   try {
-    stream = await streams.connect(to, { timeout: limits.timeout, cancel: cancelSource });
+    stream = await streams.connect(to, { timeout: limits.timeout, cancel: cancelSource, onResourceWait: limits.onResourceWait });
     if (cancelSource.aborted) throw cancelSource.reason;
     cancelSource.addEventListener("abort", () => stream?.abort(cancelSource.reason as Error));
     if (secure && tls !== undefined) {

@@ -45,8 +45,6 @@ export interface ChecksDriverOptions extends RunDependencies {
   readonly pluginTypes: PluginCheckTypes;
   /** The agent's `check_output_max_size`, in bytes. */
   readonly outputMaxSize: () => number;
-  /** Whether the agent has recently had to wait for a file descriptor, a process or a port. */
-  readonly isShortOfResources?: () => boolean;
   /** The state that alias checks depend on. */
   readonly localState: LocalStateInput;
   readonly nodeName: string;
@@ -384,6 +382,11 @@ export class ChecksDriver {
     const cancel = new CancelSource();
     this.#cancels.set(id, cancel);
 
+    let hasWaited = false;
+    const onResourceWait = (): void => {
+      hasWaited = true;
+    };
+
     const allowSleep = alarms?.keepAwake();
     const stopWaiting = (): void => {
       overdue.cancel();
@@ -397,33 +400,26 @@ export class ChecksDriver {
     const reportTimeout = (): void => onOverdue(timedOutOutcome(timeout, ""));
     let overdue = clock.after(timeout + dyingTime, () => {
       // A script may have waited for a process for up to its timeout, and then gets it again.
-      if (this.#excusesTimeout(id)) overdue = clock.after(timeout, reportTimeout);
+      if (hasWaited) overdue = clock.after(timeout, reportTimeout);
       else reportTimeout();
     });
     cancel.addEventListener("abort", stopWaiting);
 
     const outputBytesMax = outputLimit(definition, this.#options.outputMaxSize());
     // Runs never reject. They end at their timeout if they can.
-    void runner(this.#options, definition, { timeout, outputBytesMax, cancel, onOverdue }).then((outcome) => {
+    void runner(this.#options, definition, { timeout, outputBytesMax, cancel, onOverdue, onResourceWait }).then((outcome) => {
       stopWaiting();
       if (cancel.aborted) return;
       this.#cancels.delete(id);
 
       const hasTimedOut = outcome.status === "critical" && clock.monotonic() >= deadline;
-      const isExcused = outcome.isExcused === true || (hasTimedOut && this.#excusesTimeout(id));
+      // A critical check gains nothing from an excuse, and its early retries prolong the shortage.
+      const isCritical = this.#options.localState.checks.get(id)?.check.status === "critical";
+      const isExcused = outcome.isExcused === true || (hasTimedOut && hasWaited && !isCritical);
       this.#feed({ kind: "finished", run, outcome: { ...outcome, isExcused } });
       this.#keep(id);
       this.#demands.end(id, outcome.output);
     });
-  }
-
-  /**
-   * During a shortage, a run may have spent its time waiting for a socket. A critical check gains
-   * nothing from an excuse, and its early retries would prolong the shortage.
-   */
-  #excusesTimeout(id: string): boolean {
-    const { isShortOfResources, localState } = this.#options;
-    return isShortOfResources?.() === true && localState.checks.get(id)?.check.status !== "critical";
   }
 
   #followIfRemote(definition: CheckDefinition): void {

@@ -56,6 +56,7 @@ export async function runHttp(ports: RunDependencies, definition: CheckDefinitio
       redirectsMax: definition.disableRedirects ? 0 : redirectsMax,
       closeAfter: true,
       cancel: limits.cancel,
+      onResourceWait: limits.onResourceWait,
       responseBytesMax: bodyBytesMax,
       bodyMayBreakOff: true,
     });
@@ -89,7 +90,8 @@ export async function runTcp(ports: RunDependencies, definition: CheckDefinition
   if (streams === undefined) return unsupportedOutcome("TCP");
   try {
     const to = await parseDialAddress(definition.tcp, "tcp", streams);
-    const stream = await streams.connect(to, { timeout: limits.timeout, cancel: limits.cancel });
+    const { timeout, cancel, onResourceWait } = limits;
+    const stream = await streams.connect(to, { timeout, cancel, onResourceWait });
     stream.abort(new AgentError("closed", { message: "Connection closed because the TCP check has finished" }));
     return { status: "passing", output: `TCP connect ${definition.tcp}: Success`, certain: false };
   } catch (error) {
@@ -125,10 +127,13 @@ export async function runScript(ports: RunDependencies, definition: CheckDefinit
   const { processes } = ports;
   const [file, ...rest] = definition.args;
   if (processes === undefined || file === undefined) return unsupportedOutcome("Script");
-  const { timeout, outputBytesMax, cancel } = options;
+  const { timeout, outputBytesMax, cancel, onResourceWait } = options;
   const onOverdue: ProcessCommand["onOverdue"] = (output, bytesTotal) =>
     options.onOverdue(timedOutOutcome(timeout, scriptOutput(output, bytesTotal)));
-  const result = await processes.run({ argv: [file, ...rest], env: {}, timeout, outputBytesMax, onOverdue }, cancel);
+  const result = await processes.run(
+    { argv: [file, ...rest], env: {}, timeout, outputBytesMax, onOverdue, onResourceWait },
+    cancel,
+  );
   switch (result.kind) {
     case "exited":
       return {

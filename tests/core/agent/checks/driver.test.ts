@@ -3,6 +3,7 @@ import type { NodeInfo } from "../../../../core/catalog/model/records.ts";
 import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
 import { AgentError } from "../../../../core/errors/errors.ts";
 import { WorkQueue } from "../../../../core/limits/scheduler.ts";
+import type { RunLimits } from "../../../../core/plugin/check-types.ts";
 import type { ProcessResult } from "../../../../core/ports/mod.ts";
 import { utf8 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -133,7 +134,7 @@ describe("a script check", () => {
     bench.add({ id: "c", args: ["sh", "-c", "x"], interval: 1000 });
     await bench.clock.advance(3500);
     assert.deepEqual(bench.results, ["c passing said\n", "c warning said\n", "c critical said\n", "c critical said\n"]);
-    const { onOverdue: _, ...command } = bench.commands[0] ?? {};
+    const { onOverdue: _, onResourceWait: __, ...command } = bench.commands[0] ?? {};
     assert.deepEqual(command, { argv: ["sh", "-c", "x"], env: {}, timeout: 30_000, outputBytesMax: 4096 });
   });
 
@@ -463,9 +464,9 @@ describe("ChecksDriver", () => {
     assert.ok(bench.requests.every(({ timeout }) => timeout === 10_000));
   });
 
-  it("a script check that may have waited for a process is overdue only after twice its timeout", async () => {
-    const bench = new Bench({ isShortOfResources: () => true });
-    bench.script = () => new Promise(() => {});
+  it("a script check that has waited for a process is overdue only after twice its timeout", async () => {
+    const bench = new Bench();
+    bench.script = ({ onResourceWait }) => new Promise(() => onResourceWait?.());
     await bench.once({ args: ["x"] });
     await bench.clock.advance(60_000);
     assert.deepEqual(bench.results, []);
@@ -473,19 +474,26 @@ describe("ChecksDriver", () => {
     assert.deepEqual(bench.results, ["c critical Timed out (30s) running check"]);
   });
 
-  for (const [outcome, isShort, failsAfter, expected] of [
-    ["keeps its status if it times out during a shortage of descriptors", true, 10_000, []],
-    ["fails if it is refused during a shortage of descriptors", true, 1, ["c critical failed"]],
-    ["fails if it times out without a shortage of descriptors", false, 10_000, ["c critical failed"]],
-  ] as const)
-    it(`a passing check ${outcome}`, async () => {
-      const bench = new Bench({ isShortOfResources: () => isShort });
-      bench.setLocal({ checkId: "c", status: "passing" });
-      bench.http = () => new Promise((_, reject) => bench.clock.after(failsAfter, () => reject(new Error("failed"))));
-      await bench.once({ http: "http://web/" });
-      await bench.clock.advance(failsAfter);
-      assert.deepEqual(bench.results, expected);
-    });
+  for (const target of [{ http: "http://web/" }, { tcp: "web:80" }, { h2ping: "web:80", h2pingUseTls: false }])
+    for (const [outcome, failsAfter, expected] of [
+      ["times out keeps its status only if it has itself waited for a socket", 10_000, ["other"]],
+      ["is refused fails even if it has waited for a socket", 1, ["waiter", "other"]],
+    ] as const)
+      it(`a passing ${Object.keys(target)[0]} check that ${outcome}`, async () => {
+        const bench = new Bench();
+        for (const id of ["waiter", "other"]) {
+          const fail = (options: Partial<RunLimits>): Promise<never> => {
+            if (id === "waiter") options.onResourceWait?.();
+            return new Promise((_, reject) => bench.clock.after(failsAfter, () => reject(new Error("failed"))));
+          };
+          bench.http = ({ onResourceWait }) => fail({ onResourceWait });
+          bench.dial = fail;
+          bench.setLocal({ checkId: id, status: "passing" });
+          await bench.once({ id, ...target });
+        }
+        await bench.clock.advance(failsAfter);
+        assert.deepEqual(bench.results.map((result) => result.split(" critical ")[0]), expected);
+      });
 
   it("ChecksDriver.update ends a run only if the definition has changed", async () => {
     const bench = new Bench();
