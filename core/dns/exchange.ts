@@ -20,7 +20,7 @@ export interface DnsRuntimePorts {
   readonly clock: Clock;
   readonly crypto: Pick<Crypto, "randomBytes">;
   readonly datagrams: Datagrams;
-  readonly streams: Pick<Streams, "connect">;
+  readonly streams: Pick<Streams, "connect" | "takeDescriptors">;
 }
 
 export interface DnsRequest {

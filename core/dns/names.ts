@@ -12,6 +12,7 @@
 import { unlessCancelled } from "../errors/cancellation.ts";
 import { AgentError, messageOf } from "../errors/errors.ts";
 import { formatIp, parseIp, parseSocketIp, parseUnmappedIp, withoutZone } from "../go/ip.ts";
+import { takeDescriptors } from "../limits/descriptors.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { Host } from "../ports/host.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
@@ -174,8 +175,14 @@ export class DnsResolver {
     for (let attempt = 0; attempt < attempts; attempt++) {
       for (const server of servers) {
         if (cancel.aborted) return { server: undefined, reason: cancel.reason };
+        // A lookup can outlast the check that began it, so it needs a descriptor of its own.
+        const release = takeDescriptors(this.#dependencies.streams, `lookups at ${formatAddress(server)}`, 1);
+        if (release === undefined)
+          return { server: undefined, reason: new AgentError("exhausted", { message: "too many open files" }) };
+
         const request = { to: server, query, questionEnd: query.length, transport: "either", timeout, cancel } as const;
         const reply = await queryServer(this.#dependencies, request).catch((reason: unknown) => ({ reason }));
+        release();
         if ("reason" in reply) {
           // The query was never sent, so the server is not to blame.
           if (codeOf(reply.reason) === "exhausted") return { server: undefined, reason: reply.reason };

@@ -31,6 +31,11 @@ export interface Streams {
    * @unstable The memory budget of all listeners. Each accepted connection has an account in it.
    */
   readonly budget?: () => ConnectionBudget;
+  /**
+   * @unstable Accounts for file descriptors that `owner` is about to open. Returns a function that
+   * releases them and must be called once, or undefined if the owner has used up its share.
+   */
+  readonly takeDescriptors?: (owner: string, count: number) => (() => void) | undefined;
   /** Starts a listener. Port 0 picks a free port. Rejects with `address-in-use`. */
   listen(at: Address, accept: (stream: ByteStream) => void): Promise<StreamListener>;
 }

@@ -52,15 +52,7 @@ export const dnsPlugin: InternalPlugin = {
       async start() {
         warnOfInvalidRecursors(agent);
         const parts = { agent, clock, logger, warnings, metrics, random: runtime.random.fork("dns") };
-        const descriptorsMax = runtime.host?.fileDescriptorsMax();
-        const recursors = new Recursors({
-          ...parts,
-          descriptorsMax,
-          datagrams,
-          streams,
-          crypto,
-          random: runtime.random.fork("recursors"),
-        });
+        const recursors = new Recursors({ ...parts, datagrams, streams, crypto, random: runtime.random.fork("recursors") });
         const [executor] = context.extensions(queryExecutors);
         const lookup = new Lookup({
           ...parts,
@@ -80,7 +72,7 @@ export const dnsPlugin: InternalPlugin = {
           logger,
           warnings,
           metrics,
-          descriptorsMax,
+          descriptorsMax: runtime.host?.fileDescriptorsMax(),
           respond: (packet, host) => server.respond(packet, "tcp", host),
         });
         const listen = async (at: Address): Promise<Address> => {

@@ -6,7 +6,7 @@ import { type DnsRequest, type DnsRuntimePorts, queryServer } from "../../core/d
 import { copyBytes, encodeDnsQuery } from "../../core/dns/packets.ts";
 import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
-import { descriptorsAssumed } from "../../core/limits/descriptors.ts";
+import { takeDescriptors } from "../../core/limits/descriptors.ts";
 import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
 import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import { type Clock, type Logger, type Metrics, type Random, type Streams, shuffle } from "../../core/ports/mod.ts";
@@ -30,12 +30,11 @@ const exchangesMax = 512;
 const nobody = "";
 
 export interface RecursorPorts extends DnsRuntimePorts {
-  readonly streams: Pick<Streams, "connect" | "resolve">;
+  readonly streams: Pick<Streams, "connect" | "resolve" | "takeDescriptors">;
   readonly logger: Logger;
   readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   readonly random: Random;
-  readonly descriptorsMax: number | undefined;
 }
 
 export class Recursors {
@@ -108,13 +107,11 @@ export class Recursors {
     return config.dns.recursorStrategy === "random" ? shuffle(this.#ports.random, [...recursors]) : recursors;
   }
 
-  #exchangesWith(recursor: string, { recursors }: Settings): FairSemaphore {
+  #exchangesWith(recursor: string): FairSemaphore {
     const known = this.#exchanges.get(recursor);
     if (known !== undefined) return known;
 
-    // Each request has its own socket. All recursors together get at most half of the descriptors.
-    const { descriptorsMax = descriptorsAssumed } = this.#ports;
-    const exchanges = new FairSemaphore(Math.min(exchangesMax, descriptorsMax / 2 / recursors.length));
+    const exchanges = new FairSemaphore(exchangesMax);
     this.#exchanges.set(recursor, exchanges);
     return exchanges;
   }
@@ -127,8 +124,9 @@ export class Recursors {
     settings: Settings,
   ): Promise<Bytes | undefined> {
     const recursor = formatAddress(to);
-    const exchanges = this.#exchangesWith(recursor, settings);
-    if (!exchanges.take(client)) {
+    const exchanges = this.#exchangesWith(recursor);
+    const release = exchanges.hasRoom(client) ? takeDescriptors(this.#ports.streams, `recursor ${recursor}`, 1) : undefined;
+    if (release === undefined) {
       this.#refusals.log(
         "Skipping a recursor, because too many queries wait for it",
         { recursor, client },
@@ -137,6 +135,8 @@ export class Recursors {
       this.#ports.metrics.counter("dns.recursions_refused").add(1);
       return undefined;
     }
+
+    exchanges.forceTake(client);
     try {
       const timeout = settings.config.dns.recursorTimeout;
       const host = await this.#names.addressOf(to.host, timeout);
@@ -149,6 +149,7 @@ export class Recursors {
       return undefined;
     } finally {
       exchanges.leave(client);
+      release();
     }
   }
 }

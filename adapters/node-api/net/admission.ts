@@ -23,6 +23,7 @@ export class ConnectionAdmission {
   /** Cached, because reading the limits for each refusal would take too long. */
   #memoryRefusal: string | undefined;
   #semaphore: FairSemaphore | undefined;
+  #reserved: FairSemaphore | undefined;
   #slotsMax: number | undefined;
 
   constructor(
@@ -46,6 +47,27 @@ export class ConnectionAdmission {
     if (this.#semaphore.take(client)) return true;
     this.logLackOfDescriptors(client);
     return false;
+  }
+
+  /**
+   * Implements `Streams.takeDescriptors`. Outgoing work shares half of the reserve, so that a flood
+   * of connections cannot stop it. Beyond that, each owner competes for slots like a client. The
+   * other half of the reserve therefore remains for Raft, gossip and files.
+   */
+  takeOutgoing(owner: string, count: number): (() => void) | undefined {
+    this.#reserved ??= new FairSemaphore((this.descriptorsMax - this.slotsMax) / 2);
+    this.#semaphore ??= new FairSemaphore(this.slotsMax);
+    const slots = this.#reserved.hasRoom(owner) ? this.#reserved : this.#semaphore;
+    if (!slots.hasRoom(owner)) {
+      const message = `Limiting health checks or DNS queries, because too few file descriptors are left. ${descriptorsRemedy}`;
+      this.#resourceExhaustion.log(message, { work: owner }, "file descriptors for outgoing work");
+      return undefined;
+    }
+
+    for (let at = 0; at < count; at++) slots.forceTake(owner);
+    return () => {
+      for (let at = 0; at < count; at++) slots.leave(owner);
+    };
   }
 
   logLackOfDescriptors(client: string): void {

@@ -42,6 +42,7 @@ export function createStreams({ clock, names, admission, resourceExhaustion, ope
     resolve: (name) => names().resolve(name),
     portOf: (service, network) => names().port(service, network),
     budget: admission.budget,
+    takeDescriptors: (owner, count) => admission.takeOutgoing(owner, count),
     listen: (at, accept) => listen(at, admission, open, accept),
   };
 }

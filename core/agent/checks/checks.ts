@@ -17,9 +17,9 @@
  *   persisted-status.ts   what outlasts the agent, where the runtime has alarms
  *   session-checks.ts     the checks that must keep their whole TTL there
  *
- * Invariants: a check never has two runs at a time. Nothing else limits the number of runs, because
- * checks that hang would use up any shared slots. If a check is removed or replaced during a run,
- * the result of that run changes nothing.
+ * Invariants: a check never has two runs at a time. Only the file descriptors limit the number of
+ * runs (driver.ts), because checks that hang would use up a fixed count. If a check is removed or
+ * replaced during a run, the result of that run changes nothing.
  *
  * tests/cases/checks tests the machine in virtual time.
  */

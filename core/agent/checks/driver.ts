@@ -7,6 +7,7 @@ import type { CheckFields, CheckStatus } from "../../catalog/model/records.ts";
 import { shadowedCheckKinds } from "../../config/definitions/check-kind.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { AgentError } from "../../errors/errors.ts";
+import { takeDescriptors } from "../../limits/descriptors.ts";
 import { Turns } from "../../limits/turns.ts";
 import type { CheckOutcome } from "../../plugin/check-types.ts";
 import { missedDeadlineCutoff } from "../../ports/clock.ts";
@@ -55,8 +56,10 @@ export interface ChecksDriverOptions extends RunDependencies {
   readonly onReap: (serviceId: string, checkId: string) => void;
 }
 
-/** How often the driver polls for changes, other than check results, that affect aliases. */
-const aliasPollInterval: Millis = 1000;
+/** How often the driver polls for free descriptors, and for changes that affect aliases. */
+const pollInterval: Millis = 1000;
+/** A socket for each address family, or a script's pipe and the handle of its process. */
+const descriptorsPerRun = 2;
 /**
  * How long a program may take to die after its timeout. A program that waits for a dead disk or
  * file server cannot be killed.
@@ -85,7 +88,7 @@ export class ChecksDriver {
   readonly #definitions = new Map<string, CheckDefinition>();
   readonly #remoteAliases = new Map<string, RemoteAlias>();
   /** The runs that are due and have not started, by check ID, oldest first. */
-  readonly #unstarted = new Map<string, () => void>();
+  readonly #unstarted = new Map<string, (release: () => void) => void>();
   /** Cancels the current run of a check. The key is the check's ID. */
   readonly #cancels = new Map<string, CancelSource>();
   readonly #waiting: { set(value: number): void };
@@ -316,13 +319,15 @@ export class ChecksDriver {
       this.#timerAt = wakeAt;
       if (wakeAt !== Number.POSITIVE_INFINITY) this.#timer = clock.after(wakeAt - clock.monotonic(), this.#onTimer);
     }
-    if (this.#machine.hasAliases) {
-      this.#poll ??= clock.after(aliasPollInterval, () => {
-        this.#poll = undefined;
-        if (!this.#stopped) this.#turn();
-      });
-    }
+    if (this.#machine.hasAliases) this.#pollLater();
     this.#waiting.set(this.#unstarted.size);
+  }
+
+  #pollLater(): void {
+    this.#poll ??= this.#options.clock.after(pollInterval, () => {
+      this.#poll = undefined;
+      if (!this.#stopped) this.#turn();
+    });
   }
 
   readonly #onTimer = (): void => {
@@ -356,7 +361,7 @@ export class ChecksDriver {
     }
     this.#keep(run.id);
     const runner = runners[run.kind];
-    this.#unstarted.set(run.id, () => this.#start(run, definition, runner));
+    this.#unstarted.set(run.id, (release) => this.#start(run, definition, runner, release));
   }
 
   /** Thousands of checks can be due at once, for example after the process was paused. */
@@ -364,9 +369,16 @@ export class ChecksDriver {
     this.#isStarting = true;
     const turns = new Turns(this.#options.clock, "normal");
     for (const [id, start] of this.#unstarted) {
+      const release = takeDescriptors(this.#options.streams, "health checks", descriptorsPerRun);
+      if (release === undefined) {
+        // The result of any run also resumes the queue.
+        this.#pollLater();
+        break;
+      }
+
       this.#unstarted.delete(id);
       this.#waiting.set(this.#unstarted.size);
-      start();
+      start(release);
 
       // A run opens its socket or starts its process in microtasks, which must count for the turn.
       await undefined;
@@ -375,8 +387,8 @@ export class ChecksDriver {
     this.#isStarting = false;
   }
 
-  /** The run's timeout begins here. */
-  #start({ run, id, timeout }: CheckRunRequest, definition: CheckDefinition, runner: Runner): void {
+  /** The run's timeout begins here. Calls `release` when the run has ended. */
+  #start({ run, id, timeout }: CheckRunRequest, definition: CheckDefinition, runner: Runner, release: () => void): void {
     const { clock, alarms, logger } = this.#options;
     const deadline = clock.monotonic() + timeout;
     const cancel = new CancelSource();
@@ -408,6 +420,7 @@ export class ChecksDriver {
     const outputBytesMax = outputLimit(definition, this.#options.outputMaxSize());
     // Runs never reject. They end at their timeout if they can.
     void runner(this.#options, definition, { timeout, outputBytesMax, cancel, onOverdue, onResourceWait }).then((outcome) => {
+      release();
       stopWaiting();
       if (cancel.aborted) return;
       this.#cancels.delete(id);

@@ -3,6 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
+import { ConnectionAdmission } from "../../../adapters/node-api/net/admission.ts";
 import { type FileSystem, nodeFileSystem } from "../../../adapters/node-api/storage/file-system.ts";
 import { openStorage } from "../../../adapters/node-api/storage/storage.ts";
 import { createClock } from "../../../adapters/node-api/system/clock.ts";
@@ -109,3 +110,29 @@ describe("file descriptor exhaustion", () => {
     }
   });
 });
+
+for (const [order, isFloodFirst, runsMax] of [
+  ["before", false, 214],
+  ["after", true, 43],
+] as const)
+  it(`checks and recursors that start ${order} a flood of connections leave half of the reserved descriptors`, () => {
+    const logged: string[] = [];
+    const admission = new ConnectionAdmission(
+      () => 1024,
+      { log: (message) => void logged.push(message) },
+      () => assert.fail("no memory is charged"),
+    );
+    const repeat = <Result>(take: (at: number) => Result) => Array.from({ length: 1000 }, (_, at) => take(at)).filter(Boolean);
+    const flood = (): number => repeat((at) => admission.take(`client ${at}`)).length;
+
+    const earlyConnections = isFloodFirst ? flood() : 0;
+    const runs = repeat(() => admission.takeOutgoing("checks", 2));
+    assert.equal(runs.length, runsMax);
+    assert.match(logged.at(-1) ?? "", /health checks.*ulimit -n/);
+
+    const queries = repeat((at) => admission.takeOutgoing(`recursor ${at}`, 1));
+    assert.equal(1024 - earlyConnections - flood() - 2 * runs.length - queries.length, 171);
+
+    for (const release of [...runs, ...queries]) release?.();
+    assert.equal(repeat(() => admission.takeOutgoing("checks", 2)).length, runsMax);
+  });

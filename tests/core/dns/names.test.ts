@@ -20,6 +20,7 @@ function machine(
     readonly servers?: Readonly<Record<string, Zone>>;
     readonly addresses?: readonly string[];
     readonly bindError?: Error;
+    readonly descriptors?: number;
   } = {},
 ) {
   const world = new VirtualWorld();
@@ -54,11 +55,17 @@ function machine(
       });
     }),
   );
+  let free = options.descriptors ?? Infinity;
+  const takeDescriptors = () => {
+    if (free === 0) return undefined;
+    free--;
+    return () => free++;
+  };
   const names = new DnsResolver({
     clock: world.clock,
     crypto: { randomBytes: (length) => new Uint8Array(length).fill(7) },
     datagrams: options.bindError === undefined ? world.datagrams() : { bind: () => Promise.reject(options.bindError) },
-    streams: world.streams("10.0.0.1"),
+    streams: { ...world.streams("10.0.0.1"), takeDescriptors },
     readText: async (path) => files.get(path),
     host: {
       hostname: () => "n1",
@@ -157,6 +164,15 @@ describe("the host name resolver", () => {
   it("the host name resolver reports a lack of sockets as such, and not as a silent name server", async () => {
     const { names } = machine({ bindError: new AgentError("exhausted", { message: "too many open files" }) });
     await assert.rejects(names.resolve("web.example"), { code: "exhausted", message: "lookup web.example: too many open files" });
+  });
+
+  it("the host name resolver sends no query beyond its file descriptors, until other lookups have ended", async () => {
+    const { names, ready, resolve } = machine({ descriptors: 2, servers: { "9.9.9.9": zone({ "b.example": ["10.0.0.5"] }) } });
+    await ready;
+    names.resolve("a.example").catch(() => {});
+    assert.deepEqual(await resolve("b.example"), ["lookup b.example: too many open files", 0]);
+    await resolve("a.example");
+    assert.equal((await resolve("b.example"))[0], "10.0.0.5");
   });
 
   it("the host name resolver fails over from a silent name server and tries it last afterwards", async () => {

@@ -551,6 +551,18 @@ describe("DNS recursion", () => {
     assert.deepEqual(["9.9.9.8", "9.9.9.9", client.host].map(countSentTo), [256, 44, 0]);
   });
 
+  it("DNS recursion skips a recursor that has used up its file descriptors, and releases those it takes", async () => {
+    const { bench, port } = await queryRecursors(["9.9.9.8", "9.9.9.9"]);
+    let released = 0;
+    const takeDescriptors = (owner: string) => (owner.includes("9.9.9.8") ? undefined : () => released++);
+    Object.assign(bench.streams, { takeDescriptors });
+    bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
+    await settle();
+    assert.deepEqual([bench.datagrams.sent.map(({ to }) => to), released], [[recursor], 0]);
+    await bench.clock.advance(10_000);
+    assert.equal(released, 1);
+  });
+
   it("DNS recursion returns SERVFAIL beyond 256 pending queries of one client, but not to other clients", async () => {
     const { bench, port } = await queryRecursors(["9.9.9.9"]);
     for (let at = 0; at < 257; at++) bench.datagrams.deliver(port, client, encodeQuery(`n${at}.example.com`, "A"));

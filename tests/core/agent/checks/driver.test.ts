@@ -464,6 +464,31 @@ describe("ChecksDriver", () => {
     assert.ok(bench.requests.every(({ timeout }) => timeout === 10_000));
   });
 
+  it("a check that waits for file descriptors keeps its status, and starts when some are free", async () => {
+    let free = 0;
+    const takeDescriptors = (_owner: string, count: number) => {
+      if (free < count) return undefined;
+      free -= count;
+      return () => {
+        free += count;
+      };
+    };
+    const bench = new Bench({ streams: { takeDescriptors } });
+    bench.http = () => new Promise((resolve) => bench.clock.after(9100, () => resolve(response(200, "OK", ""))));
+    for (const id of ["first", "second"]) await bench.once({ id, http: id });
+    await bench.clock.advance(600_000);
+    assert.deepEqual([bench.requests.length, bench.results, bench.gauges.get("checks.waiting")], [0, [], 2]);
+
+    free = 2;
+    await bench.clock.advance(500);
+    assert.equal(bench.requests.length, 1);
+    await bench.clock.advance(9100);
+    assert.deepEqual(
+      bench.requests.map(({ url, timeout }) => `${url} ${timeout}`),
+      ["first 10000", "second 10000"],
+    );
+  });
+
   it("a script check that has waited for a process is overdue only after twice its timeout", async () => {
     const bench = new Bench();
     bench.script = ({ onResourceWait }) => new Promise(() => onResourceWait?.());
@@ -492,7 +517,10 @@ describe("ChecksDriver", () => {
           await bench.once({ id, ...target });
         }
         await bench.clock.advance(failsAfter);
-        assert.deepEqual(bench.results.map((result) => result.split(" critical ")[0]), expected);
+        assert.deepEqual(
+          bench.results.map((result) => result.split(" critical ")[0]),
+          expected,
+        );
       });
 
   it("ChecksDriver.update ends a run only if the definition has changed", async () => {
