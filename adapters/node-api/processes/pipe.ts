@@ -34,7 +34,10 @@ export interface Pipe {
    * pipe or the last reader has closed it.
    */
   readonly stream: Readable;
-  /** A `cat` that copies its `stdin` to an input pipe, because Bun's own writes could block. */
+  /**
+   * A `cat` that copies its `stdin` to an input pipe, because Bun's own writes could block, or an
+   * output pipe to its `stdout`.
+   */
   readonly relay?: ChildProcess;
 }
 
@@ -54,8 +57,11 @@ const shellScript = 'exec 3>&1; { exec 4>&1; read -r pid rest </proc/self/stat; 
  * Opens a pipe that the child reads ("input") or writes to ("output"). Resolves with undefined if
  * this system provides none. Rejects only if it is out of descriptors or processes at the moment,
  * because a script that needs a pipe would then fail through no fault of its own.
+ *
+ * With `mayStayOpen`, the pipe can be read without keeping this process alive. Bun offers that only
+ * for the streams of a child process, so it then needs a relay for an output, too.
  */
-export async function openPipe(clock: Clock, direction: "input" | "output"): Promise<Pipe | undefined> {
+export async function openPipe(clock: Clock, direction: "input" | "output", mayStayOpen = false): Promise<Pipe | undefined> {
   // Other systems can open /dev/stdin although it is a socket.
   if (process.platform !== "linux") return undefined;
   const isPermitted = isGranted({ name: "run" }) && isGranted({ name: "ffi" }) && isGranted({ name: "write", path: "/proc" });
@@ -64,7 +70,8 @@ export async function openPipe(clock: Clock, direction: "input" | "output"): Pro
   try {
     const canCallC = "Bun" in globalThis || "Deno" in globalThis;
     const readEnd = canCallC ? createPipe() : await createPipeInShell(clock);
-    return direction === "output" ? connectOutput(readEnd) : await connectInput(readEnd);
+    const needsRelay = direction === "input" || (mayStayOpen && "Bun" in globalThis);
+    return needsRelay ? await connectRelay(readEnd, direction) : connectOutput(readEnd);
   } catch (error) {
     if (isResourceExhaustion(error)) throw error;
     return undefined;
@@ -91,19 +98,22 @@ function connectOutput(readEnd: ReadEnd): Pipe {
   }
 }
 
-async function connectInput(readEnd: ReadEnd): Promise<Pipe> {
-  let writeEnd: number | undefined;
+async function connectRelay(readEnd: ReadEnd, direction: "input" | "output"): Promise<Pipe> {
+  const { O_RDONLY, O_WRONLY } = fs().constants;
+  const isInput = direction === "input";
+  let relayEnd: number | undefined;
   let descriptor: number | undefined;
   try {
-    writeEnd = reopen(readEnd, fs().constants.O_WRONLY);
-    descriptor = reopen(readEnd, fs().constants.O_RDONLY);
-    const relay = await spawnUtility("cat", ["pipe", writeEnd, "pipe"]);
-    return { descriptor, stream: relay.stderr as Readable, relay };
+    relayEnd = reopen(readEnd, isInput ? O_WRONLY : O_RDONLY);
+    descriptor = reopen(readEnd, isInput ? O_RDONLY : O_WRONLY);
+    const relay = await spawnUtility("cat", isInput ? ["pipe", relayEnd, "pipe"] : [relayEnd, "pipe", "ignore"]);
+    const stream = isInput ? relay.stderr : relay.stdout;
+    return { descriptor, stream: stream as Readable, relay };
   } catch (error) {
     if (descriptor !== undefined) fs().closeSync(descriptor);
     throw error;
   } finally {
-    if (writeEnd !== undefined) fs().closeSync(writeEnd);
+    if (relayEnd !== undefined) fs().closeSync(relayEnd);
     readEnd.close();
   }
 }
@@ -119,9 +129,7 @@ function createReadable({ descriptor, close }: ReadEnd): Readable {
   if (Bun === undefined) return new (net().Socket)({ fd: descriptor, readable: true, writable: false });
 
   // Bun's sockets cannot read a pipe.
-  const stream: Readable & { ref?(): void } = streams().Readable.fromWeb(Bun.file(descriptor).stream());
-  // Bun counts these calls, and ignores an `unref` that follows none.
-  stream.ref?.();
+  const stream = streams().Readable.fromWeb(Bun.file(descriptor).stream());
   return stream.once("close", close);
 }
 

@@ -11,7 +11,7 @@ export type Receiver = (piece: Bytes) => void | Promise<void>;
 
 /** How often the output of a command that has ended is checked for progress. */
 const pollInterval: Millis = 1_000;
-/** Each leftover output costs one or two descriptors. */
+/** Each leftover output costs one or two descriptors, and the process of its relay, if any. */
 export const leftoverOutputsMax = 64;
 
 /** Passes the pieces of one stream to a receiver, one after the other. */

@@ -17,6 +17,8 @@ interface Command extends Omit<StreamingCommand, "output"> {
   readonly output: "inherit" | Receiver;
   /** Receives standard error, which otherwise is part of `output`. */
   readonly errors?: Receiver | undefined;
+  /** Whether the outputs may still be read after the command has ended. */
+  readonly mayLeavePrograms: boolean;
   /** Called when the pipes are open and the command starts. */
   readonly onStart?: () => void;
 }
@@ -44,8 +46,8 @@ export function spawnCommand(clock: Clock, command: Command): SpawnedCommand {
     const pipes: Pipes = {};
     try {
       if (typeof command.stdin !== "string") pipes.input = await openPipe(clock, "input");
-      if (command.output !== "inherit") pipes.output = await openPipe(clock, "output");
-      if (command.errors !== undefined) pipes.errors = await openPipe(clock, "output");
+      if (command.output !== "inherit") pipes.output = await openPipe(clock, "output", command.mayLeavePrograms);
+      if (command.errors !== undefined) pipes.errors = await openPipe(clock, "output", command.mayLeavePrograms);
       if (earlySignal !== undefined) return notStarted(pipes, { kind: "signalled", signal: earlySignal });
       tree = spawnWith(command, pipes);
     } catch (error) {
@@ -118,7 +120,7 @@ function readOutputs({ output, errors }: Command, pipes: Pipes, { child }: Proce
   ];
   return sources.flatMap(({ pipe, socket, receive }) => {
     const stream = pipe?.stream ?? socket;
-    return stream ? [new OutputReader(stream, undefined, receive)] : [];
+    return stream ? [new OutputReader(stream, pipe?.relay, receive)] : [];
   });
 }
 

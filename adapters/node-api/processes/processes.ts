@@ -65,6 +65,7 @@ async function run({ clock, leftovers }: Shared, command: ProcessCommand, cancel
     argv,
     env,
     stdin,
+    mayLeavePrograms,
     output: (piece) => output.add(piece),
     errors: errors && ((piece) => errors.add(piece)),
     onStart() {
@@ -116,7 +117,7 @@ async function run({ clock, leftovers }: Shared, command: ProcessCommand, cancel
 }
 
 function start({ clock, leftovers }: Shared, command: StreamingCommand): RunningCommand {
-  const child = spawnCommand(clock, command);
+  const child = spawnCommand(clock, { ...command, mayLeavePrograms: true });
   const waitForEnd = async (): Promise<ProcessExit> => {
     const { exit, readers } = await child.exited;
     await waitForOutput(clock, readers, () => false);

@@ -8,7 +8,7 @@ import { text } from "../../../core/values/bytes.ts";
 import { script } from "../../support/child-script.ts";
 import { assert, describe, it, itExceptOn } from "../../support/harness.ts";
 import { silent } from "../../support/raft-driver.ts";
-import { temporaryFolder } from "../../support/system.ts";
+import { root, temporaryFolder } from "../../support/system.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 
 /** A command can write so much and exit although nobody reads. */
@@ -152,5 +152,25 @@ for (const end of ["exits", "is no longer awaited"])
       }
       process.kill(survivor, "SIGKILL");
       assert.equal((await running).kind, "timeout");
+    },
+  );
+
+if ("Bun" in globalThis)
+  itExceptOn(
+    { win32: withoutPipes, darwin: withoutPipes },
+    "an output that a program keeps open after its command does not keep Bun alive",
+    async () => {
+      const clock = new VirtualClock();
+      const processes = createProcesses(clock, new ExhaustionRetrier(clock, silent));
+      const argv = script(`
+      import { createRuntime } from ${JSON.stringify(`${root}/adapters/bun/runtime.ts`)};
+      const argv = ["/bin/sh", "-c", "sleep 600 & echo $!"];
+      const command = { argv, env: {}, timeout: 600_000, outputBytesMax: 100, mayLeavePrograms: true };
+      out((await createRuntime().processes.run(command)).output);
+    `);
+      const result = await processes.run({ argv, env: {}, timeout: 1000, outputBytesMax: 1000 });
+      const printed = result.kind === "exited" ? text(result.output) : result.kind;
+      assert.match(printed, /^\d+\n$/);
+      process.kill(Number(printed), "SIGKILL");
     },
   );
