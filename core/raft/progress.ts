@@ -7,7 +7,7 @@
  *     │  the log it needs is purged
  *     └───────────► snapshot ─┴── sent or failed ──► probe
  *
- * In `probe` the leader sends one message, then waits for its answer or the next heartbeat. In
+ * In `probe` the leader sends one message, then waits for its answer or a later heartbeat. In
  * `replicate` it sends without waiting, up to the limits in flight. Without these two states, a
  * leader on a lossy link would alternate forever between sending ahead and going back by one
  * entry.
@@ -29,8 +29,9 @@ export class Progress {
    */
   waiting = false;
   waitingSince = 0;
-  /** Probe only: the entries from `next` on were sent once, and may still be on their way. */
-  hasProbed = false;
+  /** Probe only: how often the message was sent on the current connection, and when last. */
+  probesSent = 0;
+  probedAt: Millis = 0;
   /** The last commit index that the follower was sent. */
   commitSent: LogIndex = 0;
   /** Monotonic time of the follower's last message. */
@@ -126,7 +127,7 @@ export class Progress {
   #become(state: "probe" | "replicate" | "snapshot"): void {
     this.state = state;
     this.waiting = false;
-    this.hasProbed = false;
+    this.probesSent = 0;
     this.#lastIndexes = [];
     this.#bytes = [];
     this.#bytesInFlight = 0;

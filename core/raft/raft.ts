@@ -639,8 +639,9 @@ export class RaftMachine implements Machine<RaftInput> {
 
   #unreachable(peer: NodeId): void {
     const progress = this.#raft.leadership?.progress.get(peer);
-    if (progress === undefined || progress.state !== "replicate") return;
-    progress.becomeProbe(progress.held + 1);
+    if (progress === undefined) return;
+    progress.probesSent = 0;
+    if (progress.state === "replicate") progress.becomeProbe(progress.held + 1);
   }
 }
 

@@ -12,6 +12,7 @@
  */
 
 import { assert } from "../errors/errors.ts";
+import { backoffDelay } from "../limits/backoff.ts";
 import type { LogEntry } from "../ports/storage.ts";
 import type { LogIndex, NodeId } from "../types/ids.ts";
 import { throwOnAppendConflict, withPreviousEntryChecksum } from "./conflict.ts";
@@ -138,8 +139,9 @@ function sendAppend(raft: RaftState, to: NodeId, progress: Progress): void {
   const previousIndex = progress.next - 1;
   const previousTerm = log.termAt(previousIndex);
   assert(previousTerm !== undefined, "the entry before an append is still in the log");
-  // Heartbeats overtake entries, so on a slow link each round would queue another copy of a probe.
-  const hasEntries = previousIndex < log.last && !progress.hasProbed;
+  // A repeated probe needs its entries, too. Without them, a follower that has committed another
+  // history finds no conflict (conflict.ts), and acknowledges its own commit index.
+  const hasEntries = previousIndex < log.last;
   const entries = hasEntries ? log.slice(previousIndex, log.last, limits.appendEntriesMax, limits.appendBytesMax) : [];
   const { id: from, term } = raft;
   const append: Append = { kind: "append", from, to, term, previousIndex, previousTerm, commit: log.committed, entries };
@@ -148,7 +150,8 @@ function sendAppend(raft: RaftState, to: NodeId, progress: Progress): void {
   progress.commitSent = log.committed;
   if (progress.state === "probe") {
     progress.waiting = true;
-    progress.hasProbed ||= hasEntries;
+    progress.probesSent++;
+    progress.probedAt = raft.now;
     progress.waitingSince = raft.leadership?.round ?? 0;
   } else if (entries.length > 0) {
     let bytes = 0;
@@ -336,9 +339,19 @@ export function onHeartbeatReply(raft: RaftState, reply: HeartbeatReply): void {
   if (progress === undefined) return;
   if (reply.cannotWrite === undefined) onRoundAcknowledged(raft, progress, reply.round);
   // The probe was sent before this round. As it is still unanswered, it or its answer may be lost.
-  if (reply.round > progress.waitingSince) progress.waiting = false;
+  if (reply.round > progress.waitingSince && mayRepeatProbe(raft, progress)) progress.waiting = false;
   if (progress.state === "replicate" && progress.match < raft.log.last && mustWait(raft, progress))
     sendCheck(raft, reply.from, progress);
+}
+
+/**
+ * Backs off after the first repetition. Heartbeats overtake entries, so on a slow link each round
+ * would otherwise queue another copy of the probe.
+ */
+function mayRepeatProbe({ now, timing }: RaftState, { probesSent, probedAt }: Progress): boolean {
+  if (probesSent < 2) return true;
+  const delay = backoffDelay({ min: timing.heartbeat / 10, max: timing.heartbeat }, probesSent - 2);
+  return now - probedAt >= delay;
 }
 
 /** True when nothing more can be sent until the follower acknowledges something. */

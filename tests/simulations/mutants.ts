@@ -236,7 +236,7 @@ export const mutations: readonly Mutation[] = [
   one(
     "wait forever for a lost probe",
     "core/raft/replication.ts",
-    "if (reply.round > progress.waitingSince) progress.waiting = false;",
+    "if (reply.round > progress.waitingSince && mayRepeatProbe(raft, progress)) progress.waiting = false;",
     "",
   ),
   one(

@@ -298,7 +298,7 @@ describe("Raft's flow control", () => {
     }
   });
 
-  it("a Raft leader sends one probe with a checksum, and repeats it without entries after a later heartbeat", () => {
+  it("a Raft leader sends one probe with a checksum, and repeats it after a later heartbeat is answered", () => {
     const server = newLeader({ terms: [1] });
     assert.equal(server.sent("append")[0]?.previousChecksum, crc32(entry(2, 1).data));
     server.feed({ kind: "unreachable", peer: "b" });
@@ -306,7 +306,32 @@ describe("Raft's flow control", () => {
     assert.deepEqual(appendsToB(server), []);
     server.wake();
     server.receive("b", "heartbeatReply", { round: 2 });
-    assert.deepEqual(appendsToB(server), ["2:"]);
+    assert.deepEqual(appendsToB(server), ["2:3"]);
+  });
+
+  it("a repeated Raft probe reveals a conflict to a follower that has committed another history", () => {
+    const server = newLeader({ terms: [1] });
+    server.discardOutput();
+    server.wake();
+    server.receive("b", "heartbeatReply", { round: 2 });
+    const [probe] = server.sent("append");
+
+    const diverged = follower({ terms: [1, 1] });
+    diverged.receive("c", "heartbeat", { commit: 3 });
+    assert.throws(() => diverged.receive("b", "append", { ...probe, from: "b", to: "a" }), { code: "log-conflict" });
+  });
+
+  it("a Raft leader repeats an unanswered probe with backoff, which restarts with a new connection", () => {
+    const server = newLeader();
+    server.discardOutput();
+    const rounds: number[] = [];
+    for (let round = 2; round <= 40; round++) {
+      server.wake();
+      if (round === 40) server.feed({ kind: "unreachable", peer: "b" });
+      server.receive("b", "heartbeatReply", { round });
+      if (appendsToB(server).includes("1:2")) rounds.push(round);
+    }
+    assert.deepEqual(rounds, [2, 3, 5, 9, 17, 27, 37, 40]);
   });
 
   it("a Raft leader goes back by whole terms after a refusal, and ignores a late refusal", () => {
