@@ -17,12 +17,12 @@ import { childArgv, exitErrorOf } from "../child.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, printError, printLine, withoutLeadingSlash } from "../command.ts";
 import { switchFlag, textFlag } from "../flags.ts";
-import { acquire, type Lockable, release } from "../lock/acquisition.ts";
+import { acquire, type Lockable, release, retryRateLimited } from "../lock/acquisition.ts";
 import { runWithLock } from "../lock/holding.ts";
 import { Lock } from "../lock/lock.ts";
 import { PreviousHolders } from "../lock/predecessors.ts";
 import { Semaphore } from "../lock/semaphore.ts";
-import { cleanupTimeout, createLockSession, type LockSession } from "../lock/session.ts";
+import { cleanupTimeout, createLockSession, isRateLimited, type LockSession } from "../lock/session.ts";
 
 const flags = {
   "child-exit-code": switchFlag("Exit with 2 if the child fails. By default, a failure of the child is ignored."),
@@ -100,7 +100,9 @@ async function run(call: LockCall): Promise<number> {
   try {
     // A contender whose lease ends goes on waiting with a new one.
     do {
-      session = await orFail("Lock acquisition failed: failed to create session", createLockSession(api, clock, { name }));
+      const created = retryRateLimited(() => createLockSession(api, clock, { name }), clock, deadline, stop);
+      session = await orFail("Lock acquisition failed: failed to create session", created);
+      if (session === undefined) break;
       log(
         call,
         flags.n === 1 ? `Setting up lock at path: ${key}` : `Setting up semaphore (limit ${flags.n}) at prefix: ${prefix}`,
@@ -171,10 +173,20 @@ async function hold(
   else if (end.kind === "signalled") printError(context, "A signal ended the child, so its process group was stopped, too");
   await orFail("Lock release failed", release(acquisition.lockable, clock, acquisition.session));
   await acquisition.session.destroy();
-  const cleaned = await orFail("Lock cleanup failed", withTimeout(clock, sessionTtlDefault, acquisition.lockable.cleanUp()));
-  log(call, cleaned === "removed" ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
+  await orFail("Lock cleanup failed", cleanUp(call, acquisition));
   if (error !== undefined && flags["child-exit-code"]) return childFailed;
   return end.kind === "failed" || (end.kind === "exited" && notStartedCodes.includes(end.code)) ? 1 : 0;
+}
+
+/** A 429 is no failure, because the key that remains is free. */
+async function cleanUp(call: LockCall, { lockable }: Acquisition): Promise<void> {
+  try {
+    const cleaned = await withTimeout(call.context.clock, sessionTtlDefault, lockable.cleanUp());
+    log(call, cleaned === "removed" ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
+  } catch (error) {
+    if (!isRateLimited(error)) throw error;
+    log(call, "Cleanup skipped because of a rate limit");
+  }
 }
 
 /** Spares others the wait for whatever the session may still hold, if the agent answers. */

@@ -55,16 +55,27 @@ const longResponseTimeout: Millis = longReadWait + longReadWait / 16 + responseT
 const releaseAttemptsMax = 12;
 
 /** Resolves with the fence, or with undefined after `stop` or the monotonic time `deadline`. */
-export async function acquire(lockable: Lockable, clock: Clock, deadline: Millis, stop: Cancel): Promise<bigint | undefined> {
-  for (;;) {
+export function acquire(lockable: Lockable, clock: Clock, deadline: Millis, stop: Cancel): Promise<bigint | undefined> {
+  return retryRateLimited(() => contend(lockable, clock, deadline, stop), clock, deadline, stop);
+}
+
+/** Repeats `work` after each 429 until `deadline`. Resolves with undefined after `stop`. */
+export async function retryRateLimited<Result>(
+  work: () => Promise<Result>,
+  clock: Clock,
+  deadline: Millis,
+  stop: Cancel,
+): Promise<Result | undefined> {
+  while (!stop.aborted) {
     try {
-      return await contend(lockable, clock, deadline, stop);
+      return await work();
     } catch (error) {
       const left = deadline - clock.monotonic();
       if (!isRateLimited(error) || left <= 0) throw error;
       await pause(clock, Math.min(left, retryPause), stop);
     }
   }
+  return undefined;
 }
 
 async function contend(lockable: Lockable, clock: Clock, deadline: Millis, stop: Cancel): Promise<bigint | undefined> {

@@ -35,9 +35,10 @@ export class Lock implements Lockable {
   async attempt([pair]: readonly KvPair[]): Promise<AcquireResult> {
     const { predecessors, session } = this.#contender;
     if (pair !== undefined && pair.flags !== lockFlag) throw new Error(conflict);
-    const others = pair?.session && pair.session !== session.id ? [pair.session] : [];
-    predecessors.see(others);
-    if (others.length > 0) return "taken";
+    // A rate limit that admits one read at a time would reject the read of the fence again.
+    if (pair?.session === session.id) return pair.modifyIndex;
+    predecessors.see(pair?.session ? [pair.session] : []);
+    if (pair?.session) return "taken";
     if ((await predecessors.stopping()).length > 0) return "delayed";
     return (
       (await withErrorContext("failed to acquire lock", acquireKey(this.#contender, this.#key, { flags: lockFlag }))) ?? "delayed"

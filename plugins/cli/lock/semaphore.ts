@@ -64,7 +64,7 @@ export class Semaphore implements Lockable {
     const pair = this.#find(pairs);
     const { limit, holders } = this.#decode(pair);
     if (limit !== this.#limit) throw new Error(`semaphore limit conflict (lock: ${limit}, local: ${this.#limit})`);
-    if (this.standing(pairs) === "held") return this.#enter("held");
+    if (this.standing(pairs) === "held") return this.#fenceIn(pairs) ?? this.#enter("held");
     if (!isAlive(session.id, pairs)) await this.#enter("");
     const living = [...holders].filter((holder) => isAlive(holder, pairs));
     const dead = [...holders].filter((holder) => !living.includes(holder));
@@ -109,6 +109,12 @@ export class Semaphore implements Lockable {
     return (await withErrorContext("failed to remove semaphore", deletePairs(api, this.#lockKey, query))) ? "removed" : "in use";
   }
 
+  /** Returns the fence that an earlier attempt has written, but could not read. */
+  #fenceIn(pairs: readonly KvPair[]): bigint | undefined {
+    const own = pairs.find(({ key }) => key === this.#contenderKey());
+    return own !== undefined && text(own.value) === "held" ? own.modifyIndex : undefined;
+  }
+
   async #enter(value: string): Promise<bigint> {
     const what = "failed to make contender entry";
     const fence = await withErrorContext(
@@ -121,9 +127,10 @@ export class Semaphore implements Lockable {
 
   /** Fails during a dead holder's lock-delay. Only an attempt to acquire its key shows that. */
   async #removeKeyOf(holder: string): Promise<boolean> {
+    const { api, session } = this.#contender;
     const key = joinKeyPath(this.#prefix, holder);
-    const fence = await acquireKey(this.#contender, key, { flags: semaphoreFlag });
-    return fence !== undefined && deletePairs(this.#contender.api, key, {});
+    const isAcquired = await writePair(api, key, utf8(""), { acquire: session.id, flags: String(semaphoreFlag) });
+    return isAcquired && deletePairs(api, key, {});
   }
 
   #contenderKey(): string {

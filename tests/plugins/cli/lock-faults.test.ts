@@ -165,6 +165,22 @@ for (const [kind, limit] of [
       }
     });
 
+    it(`consul lock takes a dead holder's ${kind} and runs its child although each read of the fence gets 429`, async () => {
+      const { agent, on, occupy, children } = await start(limit, [], { lockDelay: 0 });
+      occupy();
+      agent.apply({ kind: "sessionDestroy", id: first, now: 0 });
+      on(/GET .*kv.*consistent/, () => children.length === 0 && 429);
+      await passSeconds(agent, limit);
+      assert.equal(only(children).command.env["CONSUL_LOCK_FENCE"], String(agent.catalog.lastIndex));
+    });
+
+    it(`consul lock exits with 0 if the cleanup of its released ${kind} gets 429`, async () => {
+      const { on, endChild, state } = await start(limit);
+      on(/DELETE .*lock/, () => 429);
+      await quiet().then(endChild);
+      assert.equal(state.code, 0);
+    });
+
     type Run = Awaited<ReturnType<typeof start>>;
     const cleanups: readonly [string, RegExp, (run: Run) => unknown, RegExp][] = [
       ["another has taken", /destroy/, ({ occupy }) => occupy(), /Cleanup aborted/],
@@ -291,6 +307,24 @@ describe("consul lock with an agent that fails", () => {
       await passSeconds(agent, attempts);
       assert.equal(count(requests), attempts);
       assert.match(host.written.stderr, /^Lock release failed/);
+    });
+
+  it("consul lock repeats the creation of its session each second after a 429", async () => {
+    const { agent, on, children } = await start(1);
+    on(/create/, () => 429, 2);
+    await passSeconds(agent, 2);
+    assert.equal(children.length, 1);
+  });
+
+  for (const end of ["its timeout", "an interrupt"])
+    it(`consul lock stops repeating a rate-limited creation of its session after ${end}`, async () => {
+      const { agent, on, host, state } = await start(1, end === "its timeout" ? ["-timeout=2s"] : []);
+      on(/create/, () => 429);
+      await passSeconds(agent, 1);
+      assert.equal(state.code, undefined);
+      if (end === "an interrupt") host.interrupt();
+      await passSeconds(agent, 1);
+      assert.equal(state.code, 1);
     });
 
   it("consul lock repeats a failed renewal each second, and stops its child when one is refused", async () => {
