@@ -21,9 +21,9 @@ export class BulkLink {
     this.#main = main;
   }
 
-  /** The link for bulk data. That is the main link unless both are open. */
+  /** The link for bulk data. That is the main link unless both are known to work. */
   get current(): Link {
-    return this.#main.isOpen && this.#link?.isOpen === true ? this.#link : this.#main;
+    return this.#main.isOpen && this.#link?.isResponsive === true ? this.#link : this.#main;
   }
 
   /**
@@ -37,7 +37,7 @@ export class BulkLink {
       const isSameAddress = formatAddress(link.at) === formatAddress(main.at);
       const hasRestarted = main.isOpen && main.bootId !== link.bootId;
       if (isSameAddress && !hasRestarted) {
-        // If this connection is broken, too, a ping should find that out before a write does.
+        // This connection may be broken, too, so the main link replaces it until the pong arrives.
         void link.ping();
         return;
       }

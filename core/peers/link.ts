@@ -94,6 +94,7 @@ export class Link {
   /** Ends the attempt to connect. */
   #dialing = new CancelSource();
   #pong: { readonly ended: Promise<void>; readonly end: () => void } | undefined;
+  #awaitsPong = false;
   #heardAt: Millis = 0;
   #openedAt: Millis = Number.NEGATIVE_INFINITY;
   #complained = false;
@@ -113,6 +114,11 @@ export class Link {
 
   get isOpen(): boolean {
     return this.#state === "open";
+  }
+
+  /** True if the link is open, and a pong has arrived since the last call of {@link ping}. */
+  get isResponsive(): boolean {
+    return this.isOpen && !this.#awaitsPong;
   }
 
   /** Undefined unless an attempt to connect has failed since the link was last open. */
@@ -143,6 +149,7 @@ export class Link {
           resolve();
         };
       });
+      this.#awaitsPong = true;
       this.#pong = { ended, end };
       this.#outbox.push(encodeFrame(frameType.ping, new Uint8Array(0)), false);
     }
@@ -260,6 +267,7 @@ export class Link {
 
   #open(stream: ByteStream): void {
     this.#state = "open";
+    this.#awaitsPong = false;
     this.#complained = false;
     this.#failure = undefined;
     this.#heardAt = this.#options.clock.monotonic();
@@ -296,6 +304,7 @@ export class Link {
       }
       this.#heardAt = this.#options.clock.monotonic();
       if (frame.type === frameType.pong) {
+        this.#awaitsPong = false;
         this.#onReport(decodePong(frame.body));
         this.#pong?.end();
       }

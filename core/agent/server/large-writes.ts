@@ -3,7 +3,7 @@
  *
  *   follower ──writePiece──► leader: kept ──► "more" … ──last piece──► proposed ──► result
  *
- * Only one piece at a time is under way, so heartbeats on the same connection wait for half a
+ * Only one piece at a time is under way, so other writes on the bulk connection wait for half a
  * megabyte at most. Pieces have no effect without the last one, so the follower may begin again
  * after any failure. If a leader does not know the first pieces, it answers that it does not lead,
  * which makes the follower begin again.

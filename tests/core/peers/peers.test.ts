@@ -160,6 +160,8 @@ interface Side {
   readonly messages: string[];
   readonly gone: string[];
   readonly resets: string[];
+  /** All connections that it has accepted, oldest first. */
+  readonly accepted: ReadonlySet<ByteStream>;
   /** Connections of others that it holds. */
   open(): number;
   stop(): Promise<void>;
@@ -224,6 +226,7 @@ async function side(
     messages,
     gone,
     resets,
+    accepted,
     open: () => open,
     async stop() {
       peers.stop();
@@ -286,6 +289,29 @@ describe("the peer transport between two servers", () => {
     assert.deepEqual([b.messages, moved.messages], [["a: 1", "a: 2"], ["a: 3"]]);
     assert.deepEqual([b.open(), moved.open()], [0, 2]);
   });
+
+  for (const [outcome, silenced] of [
+    ["avoids a silent bulk connection", 1],
+    ["returns to a bulk connection that responds", 2],
+  ] as const)
+    it(`after a reset of the main link, the peer transport ${outcome}`, async () => {
+      const world = new VirtualWorld();
+      const a = await side(world, "a", "10.0.0.1");
+      const b = await side(world, "b", "10.0.0.2");
+      // The connections are the main link, the bulk link, and the next main link.
+      const silence = () => Object.assign([...b.accepted][silenced] ?? {}, { write: () => true });
+      a.peers.connectTo(new Map([["b", located("10.0.0.2")]]));
+      await world.pass(1000);
+      silence();
+      const [main] = b.accepted;
+      main?.abort(new Error("reset"));
+
+      for (const wait of [100, 4000]) {
+        await world.pass(wait);
+        silence();
+        assert.equal(text(await world.settle(a.peers.request("b", utf8("hello"), 100, "bulk"))), "a said hello");
+      }
+    });
 
   it("Peers.request passes on a remote error code, but maps a remote connection-refused to rejected", async () => {
     const world = new VirtualWorld();
