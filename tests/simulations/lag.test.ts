@@ -3,6 +3,7 @@ import type { Agent } from "../../core/agent/agent.ts";
 import { heldMax } from "../../core/agent/server/forward.ts";
 import { LagMonitor } from "../../core/agent/server/lag.ts";
 import { readAsStream } from "../../core/api/large-results.ts";
+import { outageHoldTimeout } from "../../core/api/store.ts";
 import { leaderCall } from "../../core/endpoints/status.ts";
 import { messageOf, tooManyHeldError } from "../../core/errors/errors.ts";
 import { RpcClient } from "../../core/rpc/client.ts";
@@ -330,12 +331,11 @@ describe("a partition", () => {
       isolate(world);
       await sleep(world, 60 * second);
       leader.host.crash("process");
-      world.network.faults.linkDelay = () => 400;
-      // Such links carry fewer writes than a leader sends heartbeats, so the delay must end.
-      void sleep(world, 2 * second).then(() => Object.assign(world.network.faults, { linkDelay: () => 0 }));
+      // A connection pays the delay for each write, so it must be below the heartbeat interval.
+      world.network.faults.linkDelay = () => 80;
       const begun = world.now;
       assert.equal(await get(client.agent, "watched", "consistent"), "1");
-      assert.ok(world.now - begun > 2 * second, "the read has waited for the election");
+      assert.ok(world.now - begun > outageHoldTimeout, "the read has waited for longer than in an outage");
     },
     3,
   );
