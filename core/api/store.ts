@@ -46,6 +46,12 @@ export interface WriteOptions {
   readonly token?: string;
   /** As in {@link ReadOptions}. The write may be carried out anyway. */
   readonly cancel?: Cancel;
+  /**
+   * @unstable True if `cancel` always means that the caller has given up, and never that it has
+   * half-closed its connection. A server then begins no further attempt, which could overwrite the
+   * caller's next write.
+   */
+  readonly isCancelFinal?: boolean;
   /** @unstable As in {@link ReadOptions}. */
   readonly source?: string | undefined;
   /** @unstable `agent.store.write` adds the command's targets and outcome to it. */

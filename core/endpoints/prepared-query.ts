@@ -8,9 +8,8 @@ import { failoverDatacenters, preparedQueryFromJson, preparedQueryToJson } from 
 import { type Fields, textOf } from "../codec/fields.ts";
 import type { Crypto } from "../ports/mod.ts";
 import type { RpcHandler } from "../rpc/server.ts";
-import { type Call, type HandlerContext, type NamedHandler, writeCall } from "./dispatch/method.ts";
+import { type Call, type HandlerContext, type NamedHandler, writeCall, writeOptionsOf } from "./dispatch/method.ts";
 import { listResultCodec, type ReadMethod } from "./dispatch/read-method.ts";
-import { requestDatacenter } from "./wire/query-options.ts";
 import { msgpackValueToJson, type Struct, structsField } from "./wire/values.ts";
 
 const preparedQuery: ReadMethod<"preparedQuery"> = {
@@ -44,7 +43,7 @@ export const preparedReadMethods = { preparedQuery, preparedQueries, preparedLoo
 
 export function preparedQueryHandlers(served: HandlerContext & { readonly crypto: Crypto }): readonly NamedHandler[] {
   const apply: RpcHandler = async (args, call) => {
-    const options = { datacenter: requestDatacenter(args), token: args.text("Token"), cancel: call.cancel };
+    const options = writeOptionsOf(args, call);
     const write: StoreApi["write"] = (command, where) => auditCommand(call, command, served.store.write(command, where));
     return applyPreparedQuery(
       { store: { write }, crypto: served.crypto },

@@ -171,6 +171,18 @@ describe("a pending write", () => {
     assert.equal(await get(other.agent, "k"), "new");
   });
 
+  simulated("a leader that resumes does not forward a write that the client agent has failed meanwhile", async (cluster) => {
+    const { world, leader, other, client } = cluster;
+    await createKeysUntil(world, client.agent, "c1", world.now + 500);
+    leader.host.pause();
+    await assert.rejects(put(client.agent, "k", "old"), /leadership lost/);
+    await put(client.agent, "k", "new");
+
+    leader.host.resume();
+    await sleep(world, 3 * second);
+    assert.equal(await get(other.agent, "k"), "new");
+  });
+
   simulated("a pending write succeeds after a pause of 4.8 s of a leader that has no successor", async (cluster) => {
     const { world, leader, follower, client } = cluster;
     await leader.agent.store.write({ kind: "restoreDiscard", id: "lengthens the timeout" });

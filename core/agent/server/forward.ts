@@ -104,6 +104,7 @@ export class LeaderForwarder {
     let rateLimitRetries = 0;
     for (;;) {
       if (this.#stopped) throw shuttingDown();
+      throwIfAbandoned(request.ends);
       let refusal: unknown;
       const leader = raft.leader();
       const here = raft.isLeader();
@@ -182,15 +183,16 @@ export class LeaderForwarder {
     const writes = [...this.#pending].filter(({ leader }) => leader !== successor);
     if (successor === undefined || writes.length === 0) return;
 
+    const timeout = formerLeaderTimeout(currentConfig().rpcHoldTimeout);
+    const error = new AgentError("leadership-lost", { message: leadershipLostMessage });
+    for (const write of writes) write.timer ??= pauseAwareClock(clock).after(timeout, () => write.fail(error));
+
     // After an error, the next change of the leader tries again, or the writes time out.
     await catchUp().catch(() => undefined);
 
-    const timeout = formerLeaderTimeout(currentConfig().rpcHoldTimeout);
-    const error = new AgentError("leadership-lost", { message: leadershipLostMessage });
     for (const write of writes) {
       if (!this.#pending.has(write)) continue;
       if (write.position !== undefined && raft.isSuperseded(write.position)) write.fail(noLeader());
-      else write.timer ??= pauseAwareClock(clock).after(timeout, () => write.fail(error));
     }
   }
 
@@ -259,6 +261,11 @@ export class LeaderForwarder {
       cancel?.addEventListener("abort", onCancel);
     });
   }
+}
+
+/** Throws `cancelled` if the client has certainly given up. It may have sent a newer write. */
+export function throwIfAbandoned(ends: CancelMode | undefined): void {
+  if (ends?.at === "once" && ends.cancel?.aborted === true) throw cancelledError();
 }
 
 /** Whether a retry is safe: the request was certainly not executed, or it is idempotent. */

@@ -44,7 +44,14 @@ import type { LogIndex, Millis, NodeId } from "../../types/ids.ts";
 import type { Bytes } from "../../values/bytes.ts";
 import type { SessionExpiry } from "../leader/sessions.ts";
 import { QueryCache, type QueryCacheOptions } from "./blocking-queries.ts";
-import { type CancelMode, forwardedErrorPrefix, LeaderForwarder, type LeaderForwarderOptions, mayTryAgain } from "./forward.ts";
+import {
+  type CancelMode,
+  forwardedErrorPrefix,
+  LeaderForwarder,
+  type LeaderForwarderOptions,
+  mayTryAgain,
+  throwIfAbandoned,
+} from "./forward.ts";
 import type { LagMonitor } from "./lag.ts";
 import { WriteReceiver, WriteSender } from "./large-writes.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
@@ -254,6 +261,9 @@ export class ServerStore implements StoreApi {
     if (command.kind !== "barrier" && !restoreKinds.has(command.kind)) requireWritable(this.#options.currentConfig());
     if (command.kind === "restoreBegin" && this.#restoreRejectReason !== undefined)
       throw new AgentError("permission-denied", { message: this.#restoreRejectReason });
+
+    const ends: CancelMode = { cancel: options.cancel, at: options.isCancelFinal ? "once" : "soon" };
+    throwIfAbandoned(ends);
     if (this.#options.raft.isLeader()) {
       try {
         return (await this.#propose(command, data)) as CommandResult;
@@ -265,7 +275,7 @@ export class ServerStore implements StoreApi {
       here: async () => (await this.#proposeStamped(data)) as CommandResult,
       there: (leader) => this.#writeAt(leader, data),
       repeatable: false,
-      ends: { cancel: options.cancel, at: "soon" },
+      ends,
     });
     if (here || value.kind !== "rejected") return value;
     return { ...value, message: forwardedErrorPrefix + value.message };

@@ -2,7 +2,7 @@
 
 import type { AclApi } from "../../api/acl.ts";
 import { auditCommand } from "../../api/audit.ts";
-import type { BlockingOptions, ReadOptions, StoreApi } from "../../api/store.ts";
+import type { BlockingOptions, ReadOptions, StoreApi, WriteOptions } from "../../api/store.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { Fields } from "../../codec/fields.ts";
 import type { Value } from "../../codec/msgpack.ts";
@@ -89,11 +89,14 @@ export async function writeCommandForRpc(
   args: Fields,
   call: RpcCall,
 ): Promise<CommandResult> {
-  const datacenter = requestDatacenter(args);
-  const options = { datacenter, token: args.text("Token"), cancel: call.cancel };
+  const options = writeOptionsOf(args, call);
   const result = await auditCommand(call, command, store.write(command, options));
   if (result.kind === "rejected") throw rejected(result.message);
   return result;
+}
+
+export function writeOptionsOf(args: Fields, { cancel }: RpcCall): WriteOptions {
+  return { datacenter: requestDatacenter(args), token: args.text("Token"), cancel, isCancelFinal: true };
 }
 
 export function rejectingHandler(message: string): RpcHandler {

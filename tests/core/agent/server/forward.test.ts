@@ -6,6 +6,27 @@ import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
 describe("LeaderForwarder", () => {
+  it("LeaderForwarder fails a write at a replaced leader after 3.5 s, even if this server cannot catch up", async () => {
+    const clock = new VirtualClock();
+    let leader = "old";
+    const group = { leader: () => leader, isLeader: () => false };
+    const forwarder = new LeaderForwarder({
+      clock,
+      raft: { ...group, isSoleVoter: () => false, writeFailure: undefined, isSuperseded: () => false },
+      currentConfig: () => ({ rpcHoldTimeout: 7000 }) as AgentConfig,
+    });
+    const hang = () => new Promise<void>(() => {});
+    const codes: string[] = [];
+    forwarder.sendToLeader("old", false, hang).catch((error: AgentError) => codes.push(error.code));
+
+    leader = "new";
+    void forwarder.settleWritesAtFormerLeader(hang);
+    await clock.advance(3499);
+    assert.equal(codes.length, 0);
+    await clock.advance(1);
+    assert.deepEqual(codes, ["leadership-lost"]);
+  });
+
   it("LeaderForwarder resends a pending read when leadership passes directly to another server", async () => {
     const clock = new VirtualClock();
     let leader = "old";

@@ -466,16 +466,18 @@ describe("a follower whose leader is deposed", () => {
     assert.equal(follower.clock.pending, 0);
   });
 
-  it("a follower fails a write pending at a deposed leader rpc_hold_timeout after the next is elected", async () => {
+  it("a follower fails a write pending at a deposed leader 3.5 s after the next is elected", async () => {
     const follower = new Follower();
-    follower.responses = [never];
+    follower.responses = [10];
+    await follower.store.fresh("default");
+    follower.responses = [never, 10];
     const write = watched(follower.store.write(barrier));
     await settle();
     depose(follower, undefined);
     await follower.pass(20_000);
     assert.equal(write.done, false);
     depose(follower, "successor");
-    await follower.pass(6900);
+    await follower.pass(3400);
     assert.equal(write.done, false);
     const failed = assert.rejects(write.promise, { message: `rpc error making call: ${leadershipLostMessage}` });
     await follower.pass(200);
@@ -489,12 +491,13 @@ describe("a follower whose leader is deposed", () => {
     follower.responses = [10];
     await follower.store.fresh("default");
     let respond: (result: unknown) => void = () => {};
-    follower.responses = [new Promise((resolve) => (respond = resolve))];
+    follower.responses = [new Promise((resolve) => (respond = resolve)), 10];
     const write = follower.store.write(barrier);
     await settle();
     depose(follower, "successor");
     respond({ kind: "took", effect: true });
     assert.deepEqual(await write, { kind: "conditional", isApplied: true });
+    await settle();
     assert.equal(follower.clock.pending, 0);
   });
 
@@ -656,5 +659,25 @@ describe("requests between servers", () => {
         decodeRequest(bytes);
       }),
     );
+  });
+});
+
+describe("a write whose caller has gone", () => {
+  for (const leader of ["self", "leader"])
+    it(`ServerStore drops a write after a final cancellation if it ${leader === "self" ? "leads" : "follows"}`, async () => {
+      const server = new Follower();
+      server.leader = leader;
+      const cancel = new CancelSource();
+      cancel.abort();
+      await assert.rejects(server.store.write(barrier, { cancel, isCancelFinal: true }), { code: "cancelled" });
+      assert.equal(server.writes.length, 0);
+    });
+
+  it("ServerStore forwards the write of a caller that may only have half-closed its connection", async () => {
+    const server = new Follower();
+    server.responses = [{ kind: "done" }];
+    const cancel = new CancelSource();
+    cancel.abort();
+    assert.deepEqual(await server.store.write(barrier, { cancel }), { kind: "done" });
   });
 });
