@@ -12,10 +12,10 @@
 import { unlessCancelled } from "../errors/cancellation.ts";
 import { AgentError, messageOf } from "../errors/errors.ts";
 import { formatIp, parseIp, parseSocketIp, parseUnmappedIp, withoutZone } from "../go/ip.ts";
-import { takeDescriptors } from "../limits/descriptors.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { Host } from "../ports/host.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
+import { takeDescriptors } from "../ports/streams.ts";
 import { CancelSource } from "../time/cancel-source.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";

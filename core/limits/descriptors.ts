@@ -1,5 +1,4 @@
 /** How the file descriptors of the process limit connections. */
-import type { Streams } from "../ports/streams.ts";
 
 /**
  * Assumed maximum number of file descriptors where the system does not report it. Node and Deno
@@ -26,14 +25,4 @@ export function connectionSlots(descriptors: number): number {
 export function descriptorsForClient(connections: number): number {
   const slots = 2 * connections;
   return slots + Math.min(connections, keptBackMax);
-}
-
-/** Like `Streams.takeDescriptors`. Always succeeds on a runtime that does not count descriptors. */
-export function takeDescriptors(
-  streams: Pick<Streams, "takeDescriptors"> | undefined,
-  owner: string,
-  count: number,
-): (() => void) | undefined {
-  if (streams?.takeDescriptors === undefined) return () => {};
-  return streams.takeDescriptors(owner, count);
 }

@@ -171,3 +171,13 @@ export function withSourceAddress(streams: Streams, bindAddress: string): Stream
     connect: (to, options) => streams.connect(to, { from: bindAddress, ...options }),
   };
 }
+
+/** Like `Streams.takeDescriptors`. Always succeeds on a runtime that does not count descriptors. */
+export function takeDescriptors(
+  streams: Pick<Streams, "takeDescriptors"> | undefined,
+  owner: string,
+  count: number,
+): (() => void) | undefined {
+  if (streams?.takeDescriptors === undefined) return () => {};
+  return streams.takeDescriptors(owner, count);
+}

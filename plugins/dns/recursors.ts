@@ -6,11 +6,11 @@ import { type DnsRequest, type DnsRuntimePorts, queryServer } from "../../core/d
 import { copyBytes, encodeDnsQuery } from "../../core/dns/packets.ts";
 import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import { parseUnmappedIp } from "../../core/go/ip.ts";
-import { takeDescriptors } from "../../core/limits/descriptors.ts";
 import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
 import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import { type Clock, type Logger, type Metrics, type Random, type Streams, shuffle } from "../../core/ports/mod.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
+import { takeDescriptors } from "../../core/ports/streams.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { Bytes } from "../../core/values/bytes.ts";

@@ -211,7 +211,7 @@ describe("incremental decoding of long RPC responses", () => {
     let looks = 0;
     const soon = (turn: () => void): void => {
       turns++;
-      turn();
+      queueMicrotask(turn);
     };
     const clock = Object.assign(new VirtualClock(), { monotonic: () => ++looks, soon });
     const { rendered } = await new ResponseDecoder(clock).rendered(
