@@ -249,7 +249,7 @@ export const mutations: readonly Mutation[] = [
   one(
     "a new leader knows of no session",
     "core/agent/leader/sessions.ts",
-    "this.#timers.add(session);\n      // The leader that started",
+    "this.#timers.add(session, grace);\n      // The leader that started",
     "// The leader that started",
   ),
   one(

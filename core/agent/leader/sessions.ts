@@ -65,9 +65,10 @@ export class SessionExpiry {
    * state was replaced.
    */
   start(): void {
+    const grace = reconnectGraceOf(this.#catalog.sizes.nodes);
     this.#timers.removeAll();
     for (const session of this.#catalog.evaluate({ kind: "sessions" }).result) {
-      this.#timers.add(session);
+      this.#timers.add(session, grace);
       // The leader that started to destroy this session may be gone.
       if (session.isEnding === true) this.#continueDestroy(session.id);
     }
@@ -100,6 +101,17 @@ export class SessionExpiry {
     return session !== undefined && session.isEnding !== true && this.#timers.renew(session.id);
   }
 }
+
+/**
+ * An election often means that servers have failed, so their agents must connect again before they
+ * can renew. Thousands of TLS handshakes take longer than a short TTL.
+ */
+function reconnectGraceOf(nodeCount: number): Millis {
+  return Math.min(reconnectGracePerHundredNodes * Math.floor(nodeCount / 100), reconnectGraceMax);
+}
+
+const reconnectGracePerHundredNodes: Millis = 1000;
+const reconnectGraceMax: Millis = 120_000;
 
 const itemOf = (id: string): string => `session/${id}`;
 
@@ -152,14 +164,15 @@ export class SessionTimers {
 
   /**
    * Starts a session's timer with the time that remains on its alarm, or else with the full time.
+   * `grace` is added to the full time until the first renewal.
    */
-  add(session: Pick<SessionRecord, "id" | "ttl">): void {
+  add(session: Pick<SessionRecord, "id" | "ttl">, grace: Millis = 0): void {
     const ttl = session.ttl === "" ? 0 : (this.#options.parseTtl(session.ttl) ?? 0);
     if (ttl <= 0) return;
     this.remove(session.id);
     const { clock, alarms } = this.#options;
     const left = (alarms?.get(itemOf(session.id))?.due ?? Number.POSITIVE_INFINITY) - clock.wall();
-    const at = this.#endAfter(session.id, Math.min(left, ttl * ttlMultiplier));
+    const at = this.#endAfter(session.id, Math.min(left, ttl * ttlMultiplier + grace));
     const deadline: Deadline = { id: session.id, ttl, order: ++this.#added, at, due: at, attempts: 0, heapAt: -1 };
     this.#deadlines.set(session.id, deadline);
     this.#byDue.push(deadline);
@@ -176,6 +189,8 @@ export class SessionTimers {
     if (deadline === undefined) return true;
     if (deadline.attempts > 0) return false;
     deadline.at = this.#endAfter(id, deadline.ttl * ttlMultiplier);
+    const endsGrace = deadline.at < deadline.due;
+    if (endsGrace) this.#byDue.remove(deadline);
     if (deadline.heapAt < 0) this.#file(deadline);
     this.#arm(deadline.due);
     return true;

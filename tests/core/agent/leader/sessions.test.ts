@@ -150,6 +150,21 @@ describe("the sessions of a leader", () => {
     assert.equal(samples[0], "session_ttl.invalidate 5");
   });
 
+  for (const [nodeCount, seconds] of [
+    [99, 0],
+    [5000, 50],
+    [13_000, 120],
+  ] as const)
+    it(`a new leader of ${nodeCount} nodes gives holders ${seconds} s more to reconnect, until they have renewed`, async () => {
+      const { expiry, clock, apply, proposed } = leaderWith(["10s", "10s"]);
+      for (let node = 2; node <= nodeCount; node++) apply(registration(`n${node}`));
+      expiry.start();
+      await clock.advance(1000);
+      expiry.renew(idOf(1));
+      await clock.advance(200_000);
+      assert.deepEqual(proposed.sort(), [`0 at ${20_000 + 1000 * seconds}`, "1 at 21000"]);
+    });
+
   for (const [event, act] of Object.entries<(expiry: SessionExpiry) => unknown>({
     "a restore": (expiry) => expiry.start(),
     "a renewal": (expiry) => expiry.renew(idOf(0)),
