@@ -3,6 +3,7 @@ import { type Random, randomBelow, shuffle } from "../ports/random.ts";
 import type { Millis } from "../types/ids.ts";
 import { type Bytes, emptyBytes, equalBytes } from "../values/bytes.ts";
 import type { Alive, MemberCondition, PushNodeState } from "./messages.ts";
+import { VersionCounts, versionConflict } from "./push-pull.ts";
 import { RosterTable, type SharedMemberStates } from "./roster.ts";
 
 /**
@@ -62,6 +63,7 @@ export class MemberTable {
   readonly #random: Random;
   readonly #membersMax: number;
   readonly #states: RosterTable<MemberState>;
+  readonly #versions = new VersionCounts();
   /**
    * The members' numbers in the roster, in probing order. Only the first `size` elements are used.
    */
@@ -95,13 +97,25 @@ export class MemberTable {
    * member in it is gone.
    */
   put(member: MemberState): boolean {
-    const full = this.size >= this.#membersMax && this.#states.get(member.name) === undefined;
+    const known = this.#states.get(member.name);
+    const full = this.size >= this.#membersMax && known === undefined;
     if (full && !this.#forgetLongestGone()) return false;
+
+    this.#versions.add(member);
+    if (known !== undefined) this.#versions.remove(known);
+
     const { size } = this;
     const number = this.#states.put(member);
     if (this.size > size) this.#enter(number);
     if (member.condition === "alive") this.#states.share(number, member);
     return true;
+  }
+
+  /** Why the members of `claims` cannot be in one pool with these, or undefined if they can. */
+  versionConflictWith(claims: readonly PushNodeState[]): string | undefined {
+    if (versionConflict(this.#versions.examples(), claims) === undefined) return undefined;
+    // The message must name a member that still exists.
+    return versionConflict(this.all(), claims);
   }
 
   /**
@@ -175,9 +189,10 @@ export class MemberTable {
     let kept = 0;
     for (let at = 0; at < size; at++) {
       const number = this.#order[at] as number;
-      const { name, condition, goneAt } = this.#states.at(number);
+      const member = this.#states.at(number);
+      const { condition, goneAt } = member;
       const forgotten = condition === "dead" ? goneAt <= deadBefore : condition === "left" && goneAt <= leftBefore;
-      if (forgotten) this.#states.delete(name);
+      if (forgotten) this.#delete(member);
       else this.#order[kept++] = number;
     }
   }
@@ -202,7 +217,12 @@ export class MemberTable {
     this.#order.copyWithin(longestAt, longestAt + 1, this.size);
     // The member that is probed next stays the same.
     if (longestAt < this.#probeAt) this.#probeAt--;
-    this.#states.delete(longest.name);
+    this.#delete(longest);
     return true;
+  }
+
+  #delete(member: MemberState): void {
+    this.#states.delete(member.name);
+    this.#versions.remove(member);
   }
 }

@@ -11,10 +11,10 @@ import type { Bytes } from "../values/bytes.ts";
 import type { PushPull } from "./messages.ts";
 import { encodeStream, type StreamOptions } from "./streams.ts";
 
-/** Encoding 100 members takes about 0.5 ms, so responses take a few percent of the time. */
-const intervalPerHundredMembers: Millis = 20;
+/** Encoding 100 members takes about 1 ms, so responses take a few percent of the time. */
+const intervalPerHundredMembers: Millis = 40;
 /** A caller waits for ten seconds. */
-const intervalMax: Millis = 1000;
+const intervalMax: Millis = 2000;
 
 export interface PushPullRequest {
   readonly join: boolean;

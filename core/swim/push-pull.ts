@@ -1,4 +1,5 @@
 /** The full exchange of state over a stream: how often it happens, and when two pools may merge. */
+import { assert } from "../errors/errors.ts";
 import { ceilLog2 } from "../structures/log2.ts";
 import type { Millis } from "../types/ids.ts";
 import type { PushNodeState } from "./messages.ts";
@@ -12,6 +13,40 @@ const scaleThreshold = 32;
 export function pushPullInterval(interval: Millis, memberCount: number): Millis {
   if (memberCount <= scaleThreshold) return interval;
   return interval * (ceilLog2(memberCount) - ceilLog2(scaleThreshold) + 1);
+}
+
+/** Counts the members of each protocol version, so that a join need not look at every member. */
+export class VersionCounts {
+  readonly #groups = new Map<number, { readonly example: PushNodeState; count: number }>();
+
+  add(member: PushNodeState): void {
+    const key = groupKeyOf(member);
+    const group = this.#groups.get(key) ?? { example: member, count: 0 };
+    group.count++;
+    this.#groups.set(key, group);
+  }
+
+  remove(member: PushNodeState): void {
+    const key = groupKeyOf(member);
+    const group = this.#groups.get(key);
+    assert(group !== undefined, "a removed member has been counted");
+    group.count--;
+    if (group.count === 0) this.#groups.delete(key);
+  }
+
+  /** One state for each group that {@link versionConflict} treats alike. Its member may be gone. */
+  examples(): readonly PushNodeState[] {
+    return Array.from(this.#groups.values(), ({ example }) => example);
+  }
+}
+
+/** A version has the lowest, highest and current number of two protocols. */
+const versionLength = 6;
+
+function groupKeyOf({ version, condition }: PushNodeState): number {
+  let key = condition === "alive" ? 1 : 0;
+  for (let at = 0; at < versionLength; at++) key = key * 256 + (version[at] ?? 0);
+  return key;
 }
 
 /**

@@ -33,7 +33,7 @@ import { addressOf, type MemberState, MemberTable, protocolMax } from "./members
 import { Membership } from "./membership.ts";
 import type { Ping, PushNodeState, PushPull, SwimMessage } from "./messages.ts";
 import { type AnsweredProbe, Probe, replyAddress, type StreamPing, type StreamPingOutcome } from "./probe.ts";
-import { pushPullInterval, versionConflict } from "./push-pull.ts";
+import { pushPullInterval } from "./push-pull.ts";
 import { SharedMemberStates } from "./roster.ts";
 import { detectStall, type StallAdjustment } from "./stall.ts";
 import { encodeMessage, messageType } from "./wire.ts";
@@ -287,9 +287,7 @@ export class SwimMachine implements GossipMachine {
   }
 
   mergeRejectReason(state: PushPull): string | undefined {
-    return (
-      versionConflict(this.#table.all(), state.members) ?? (state.join ? this.#delegate.refuseMerge(state.members) : undefined)
-    );
+    return this.#table.versionConflictWith(state.members) ?? (state.join ? this.#delegate.refuseMerge(state.members) : undefined);
   }
 
   acceptPing(ping: Ping): boolean {
