@@ -69,12 +69,12 @@ export function rpcCallerRejectReason(
   const { verifyPeer, caPem = [] } = policy.serving.rpc;
   if (!verifyPeer) return undefined;
   if (peer === undefined) return "Non-TLS connection attempted with VerifyIncoming set";
-  if (serverName === undefined)
-    return peer.isFrom(caPem)
-      ? serviceCertRejectReason(peer, policy.dialing.caPem)
-      : "refused a caller without a certificate of a known CA";
-  if (!peer.isFrom(policy.dialing.caPem)) return "refused a Raft connection: its certificate is not from ca_file or ca_path";
-  if (policy.verifyServerHostname && !peer.isFor(serverName))
+  if (!peer.isFrom(policy.dialing.caPem)) {
+    if (serverName !== undefined) return "refused a Raft connection: its certificate is not from ca_file or ca_path";
+    if (!peer.isFrom(caPem)) return "refused a caller without a certificate of a known CA";
+    return serviceCertRejectReason(peer, policy.dialing.caPem);
+  }
+  if (serverName !== undefined && policy.verifyServerHostname && !peer.isFor(serverName))
     return `refused a Raft connection: its certificate is not valid for ${serverName}`;
   return serviceCertRejectReason(peer, undefined);
 }

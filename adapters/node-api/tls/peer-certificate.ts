@@ -70,7 +70,8 @@ export function peerCertificateOf(socket: TLSSocket): PeerCertificate {
     uris() {
       try {
         // A proxy needs this for every peer, and parsing the chain costs as much as the handshake.
-        return urisIn(socket.getPeerCertificate().subjectaltname ?? "");
+        const names = chain === undefined ? socket.getPeerCertificate().subjectaltname : chain[0]?.subjectAltName;
+        return urisIn(names ?? "");
       } catch {
         return [];
       }
