@@ -20,14 +20,14 @@ import { Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
 import { AgentError, assert } from "../errors/errors.ts";
 import { sharedQueueOf, type WorkQueue } from "../limits/scheduler.ts";
-import { type Clock, pauseAwareClock, type Timer } from "../ports/clock.ts";
+import { type Clock, pauseAwareClock, runSoon, type Timer } from "../ports/clock.ts";
 import type { Address } from "../ports/net.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import { Fifo } from "../structures/fifo.ts";
 import { CancelSource } from "../time/cancel-source.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
-import { type Bytes, readUint32, writeUint32 } from "../values/bytes.ts";
+import { type Bytes, concat, readUint32, writeUint32 } from "../values/bytes.ts";
 
 const frameType = { data: 0, windowUpdate: 1, ping: 2, goAway: 3 } as const;
 const flag = { syn: 1, ack: 2, fin: 4, rst: 8 } as const;
@@ -52,6 +52,8 @@ const controlBytesMax = 64 * 1024;
 /** So many bytes of frames are handled at once while the thread is not busy. */
 const unscheduledBytesMax = 2048;
 const keepAliveInterval: Millis = 30_000;
+/** Keep-alives are sent at multiples of this time, so that thousands need few wake-ups. */
+const keepAliveAlignment: Millis = 1000;
 /** The session ends if a ping stays unanswered, or a write stays blocked, for this long. */
 const writeTimeout: Millis = 10_000;
 
@@ -81,6 +83,8 @@ export class YamuxSession {
   readonly #turns: WorkQueue;
   readonly #streams = new Map<number, Stream>();
   readonly #closed = new CancelSource();
+  /** The acknowledgements of new streams. They are sent in front of the next frame. */
+  readonly #unsentAcks: Bytes[] = [];
   #nextId: number;
   #goneAway = false;
   #isWaitingForTurn = false;
@@ -249,8 +253,18 @@ export class YamuxSession {
     }
     const stream = new Stream(id, this.#link());
     this.#streams.set(id, stream);
-    this.#control(frameType.windowUpdate, flag.ack, id, 0);
+    this.#acknowledge(id);
     accept(stream);
+  }
+
+  /** Each write costs a TLS record and a system call, so this briefly waits for a response. */
+  #acknowledge(id: number): void {
+    if (this.#unsentAcks.length === 0) runSoon(this.#options.clock, () => this.#sendAcks());
+    this.#unsentAcks.push(frame(frameType.windowUpdate, flag.ack, id, 0));
+  }
+
+  #sendAcks(): void {
+    if (this.#unsentAcks.length > 0) this.#send(concat(this.#unsentAcks.splice(0)), true);
   }
 
   #link(): Link {
@@ -288,8 +302,9 @@ export class YamuxSession {
 
   #send(bytes: Bytes, isControl: boolean): void {
     if (this.#closed.aborted) return;
-    const taken = this.#dependencies.write(bytes);
-    if (isControl && this.#blocked !== undefined) this.#controlBytes += bytes.length;
+    const output = this.#unsentAcks.length === 0 ? bytes : concat([...this.#unsentAcks.splice(0), bytes]);
+    const taken = this.#dependencies.write(output);
+    if (isControl && this.#blocked !== undefined) this.#controlBytes += output.length;
     if (!taken && this.#blocked === undefined) this.#blocked = this.#waitForTransport();
   }
 
@@ -309,7 +324,9 @@ export class YamuxSession {
   }
 
   #armKeepAlive(): void {
-    this.#keepAlive = this.#options.clock.after(keepAliveInterval, () => {
+    const { clock } = this.#options;
+    const delay = keepAliveInterval - (clock.monotonic() % keepAliveAlignment);
+    this.#keepAlive = clock.after(delay, () => {
       if (this.#pingDeadline === undefined) this.#ping();
       this.#armKeepAlive();
     });

@@ -51,7 +51,7 @@ function bare(side: "client" | "server", accept?: (stream: YamuxStream) => void)
       // The session has ended. The bytes that it wrote before are kept.
     }
   })();
-  return { world, session, near, written: () => toHex(concat(written)) };
+  return { world, session, near, written: () => toHex(concat(written)), writes: () => written.map(toHex) };
 }
 
 const settled = () => new Promise((resolve) => setImmediate(resolve));
@@ -206,6 +206,37 @@ describe("yamux", () => {
     stream.abort(new Error("changed my mind"));
     await settled();
     assert.equal(received, 1);
+  });
+
+  const twoOpenings = "000100010000000100000000" + "000100010000000300000000";
+  const twoAcks = "000100020000000100000000" + "000100020000000300000000";
+
+  it("yamux acknowledges streams that open together in one write, also if they get no response", async () => {
+    const { world, near, writes } = bare("server", () => {});
+    near.write(bytesOf(twoOpenings));
+    await world.pass(1);
+    assert.deepEqual(writes(), [twoAcks]);
+  });
+
+  it("yamux sends a stream's acknowledgement in one write with an immediate response", async () => {
+    const { world, near, writes } = bare("server", (stream) => stream.write(utf8("a")));
+    near.write(bytesOf("000100010000000100000000"));
+    await world.pass(1);
+    assert.deepEqual(writes(), ["000100020000000100000000" + "00000000000000010000000161"]);
+  });
+
+  it("yamux sessions that open within one second send their keep-alives at the same moment", async () => {
+    const world = new VirtualWorld();
+    const begun = world.clock.monotonic();
+    const sentAt: number[] = [];
+    for (let session = 0; session < 3; session++) {
+      await world.pass(300);
+      const [near, far] = streamPair(left, right);
+      new YamuxSession(far, { side: "server", clock: world.clock });
+      void near.read().then(() => sentAt.push(world.clock.monotonic() - begun));
+    }
+    await world.pass(31_000);
+    assert.deepEqual(sentAt, [30_000, 30_000, 30_000]);
   });
 
   it("yamux ends the session only when a keepalive gets no response within 10 s", async () => {
