@@ -104,6 +104,8 @@ export interface ClusterApi {
 
 /** The cluster as the agent itself uses it. */
 export interface InternalClusterApi extends ClusterApi {
+  /** All members of a pool, or those with this key of the pool's index. */
+  members(pool: "lan" | "wan", key?: string): readonly Member[];
   /** The address of a listener: "server", "serf_lan" or "serf_wan". Undefined if there is none. */
   address(listener: string): ListenAddress | undefined;
   /** Like `join`, but logs nothing. For callers that retry often. */

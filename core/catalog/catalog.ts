@@ -214,7 +214,12 @@ export class Catalog {
 
   /** The checks with this ID, at most one for each node. Yields undefined for a node without it. */
   *checksWithId(checkId: string): Generator<CheckRecord | undefined> {
-    for (const { node } of this.#tables.nodes.freeze().values()) yield this.#tables.checks.get(caseInsensitiveKey(node, checkId));
+    for (const { node } of this.#tables.nodes.freeze().values()) yield this.checkOfNode(node, checkId);
+  }
+
+  /** Ignores the letter case of both arguments. */
+  checkOfNode(node: string, checkId: string): CheckRecord | undefined {
+    return this.#tables.checks.get(caseInsensitiveKey(node, checkId));
   }
 
   /** Rates all services as they are at the first step. Commands may be applied between steps. */

@@ -40,6 +40,8 @@ export interface SerfConfig {
    * they arrive.
    */
   readonly refuseAddress: (address: string) => string | undefined;
+  /** The keys under which a member is indexed, so that it can be found without a scan. */
+  readonly indexKeys: (member: Pick<Member, "name" | "tags">) => readonly string[];
 }
 
 export const serfDefaults: Omit<SerfConfig, "name" | "tags"> = {
@@ -56,6 +58,7 @@ export const serfDefaults: Omit<SerfConfig, "name" | "tags"> = {
   gossipInterval: 200,
   refuse: () => undefined,
   refuseAddress: () => undefined,
+  indexKeys: () => [],
 };
 
 /**

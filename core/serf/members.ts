@@ -19,6 +19,7 @@ import { isSameMeta, type MemberState } from "../swim/members.ts";
 import { RosterTable, type SharedMemberStates } from "../swim/roster.ts";
 import type { Millis } from "../types/ids.ts";
 import { type Bytes, equalBytes } from "../values/bytes.ts";
+import type { SerfConfig } from "./config.ts";
 import type { Member } from "./member.ts";
 import type { JoinIntent, LeaveIntent } from "./messages.ts";
 import { decodeTags } from "./wire.ts";
@@ -67,9 +68,12 @@ const ignored: IntentOutcome = { rebroadcast: false };
 export class SerfMembers {
   readonly #members: RosterTable<SerfMember>;
   readonly #intents = new Map<string, RecentIntent>();
+  readonly #indexKeys: SerfConfig["indexKeys"];
+  readonly #namesByKey = new Map<string, string[]>();
 
-  constructor(roster: SharedMemberStates<SerfMember>) {
+  constructor(roster: SharedMemberStates<SerfMember>, indexKeys: SerfConfig["indexKeys"]) {
     this.#members = new RosterTable(roster);
+    this.#indexKeys = indexKeys;
   }
 
   get(name: string): SerfMember | undefined {
@@ -78,6 +82,11 @@ export class SerfMembers {
 
   values(): IterableIterator<SerfMember> {
     return this.#members.values();
+  }
+
+  /** The members that have `key` among their index keys. */
+  withKey(key: string): readonly SerfMember[] {
+    return (this.#namesByKey.get(key) ?? []).map((name) => this.#members.get(name) as SerfMember);
   }
 
   get size(): number {
@@ -168,6 +177,7 @@ export class SerfMembers {
   }
 
   forget(name: string): void {
+    this.#removeFromIndex(this.#members.get(name));
     this.#members.delete(name);
   }
 
@@ -176,9 +186,32 @@ export class SerfMembers {
   }
 
   #put(member: SerfMember): SerfMember {
+    const known = this.#members.get(member.name);
+    if (known?.tags !== member.tags) {
+      this.#removeFromIndex(known);
+      this.#addToIndex(member);
+    }
+
     const number = this.#members.put(member);
     if (member.status === "alive") this.#members.share(number, member);
     return member;
+  }
+
+  #addToIndex(member: SerfMember): void {
+    for (const key of this.#indexKeys(member)) {
+      const names = this.#namesByKey.get(key);
+      if (names === undefined) this.#namesByKey.set(key, [member.name]);
+      else names.push(member.name);
+    }
+  }
+
+  #removeFromIndex(member: SerfMember | undefined): void {
+    if (member === undefined) return;
+    for (const key of this.#indexKeys(member)) {
+      const names = this.#namesByKey.get(key) as string[];
+      names.splice(names.indexOf(member.name), 1);
+      if (names.length === 0) this.#namesByKey.delete(key);
+    }
   }
 
   #forgetLongestGone(): void {
@@ -187,7 +220,7 @@ export class SerfMembers {
       const gone = member.status === "left" || member.status === "failed";
       if (gone && (longest === undefined || member.goneAt < longest.goneAt)) longest = member;
     }
-    if (longest !== undefined) this.#members.delete(longest.name);
+    if (longest !== undefined) this.forget(longest.name);
   }
 
   #remember(now: Millis, intent: JoinIntent | LeaveIntent): boolean {

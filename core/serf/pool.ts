@@ -97,7 +97,8 @@ export interface Pool {
   rejoined(): Promise<void>;
   /** The bound address. The port is 0 before `start`. */
   readonly local: Address;
-  members(): readonly Member[];
+  /** All members, or those with this index key (`indexKeys` of the Serf configuration). */
+  members(key?: string): readonly Member[];
   self(): Member;
   /**
    * Joins the pool through the members at `addresses` ("host", "host:port", "name/host:port").
@@ -303,8 +304,9 @@ class GossipPool implements Pool {
     return { host: this.#options.bind.host, port: this.#port };
   }
 
-  members(): readonly Member[] {
-    return [...this.#running().members.values()].map(toPublicMember);
+  members(key?: string): readonly Member[] {
+    const { members } = this.#running();
+    return Array.from(key === undefined ? members.values() : members.withKey(key), toPublicMember);
   }
 
   self(): Member {

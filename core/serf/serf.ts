@@ -101,7 +101,7 @@ export class SerfMachine implements GossipMachine {
     this.#config = parts.serf;
     this.#measured = parts.measured ?? (() => {});
     this.#ownPort = parts.swim.port;
-    this.#members = new SerfMembers(parts.rosters?.serf ?? new SharedMemberStates());
+    this.#members = new SerfMembers(parts.rosters?.serf ?? new SharedMemberStates(), parts.serf.indexKeys);
     if (parts.resume !== undefined) {
       const { clock, eventClock, queryClock } = parts.resume;
       this.#clock.witness(clock);

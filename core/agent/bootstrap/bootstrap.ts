@@ -55,6 +55,7 @@ import type { Clock, FileStore, Logger, Timer } from "../../ports/mod.ts";
 import { type Random, randomBetween } from "../../ports/random.ts";
 import type { RaftServer } from "../../raft/messages.ts";
 import type { Millis, NodeId } from "../../types/ids.ts";
+import { serverKey } from "../members/index-keys.ts";
 import type { Members } from "../members/members.ts";
 import { potentialVoters } from "../members/servers.ts";
 import { enrollmentInAttempt, handleBootstrapMessage, handleLeaderClaim } from "./member.ts";
@@ -206,7 +207,7 @@ export class Bootstrap {
 
     const decision = this.#decide();
     if (decision.kind === "wait" && decision.error !== undefined) return `${decision.error.member}: ${decision.error.message}`;
-    const names = potentialVoters(members.members("lan"), config.datacenter).map(({ name }) => name);
+    const names = potentialVoters(members.members("lan", serverKey), config.datacenter).map(({ name }) => name);
     return `bootstrap_expect is ${config.bootstrapExpect}, and these servers are alive: ${names.sort().join(", ")}`;
   }
 
@@ -267,7 +268,7 @@ export class Bootstrap {
       self: nodeId,
       expect: config.bootstrapExpect,
       datacenter: config.datacenter,
-      members: members.members("lan"),
+      members: members.members("lan", serverKey),
     });
     if (decision.kind === "wait" && decision.error !== undefined)
       this.#say(decision.error.member, "error", decision.error.message, { member: decision.error.member });
@@ -428,7 +429,7 @@ export class Bootstrap {
 
   #othersThan({ servers }: Attempt): readonly NodeId[] {
     const { members, config } = this.#options;
-    const alive = potentialVoters(members.members("lan"), config.datacenter);
+    const alive = potentialVoters(members.members("lan", serverKey), config.datacenter);
     return alive.flatMap(({ id }) => (servers.some((server) => server.id === id) ? [] : id)).slice(0, otherServersPerResponseMax);
   }
 

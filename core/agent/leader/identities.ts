@@ -18,6 +18,7 @@ import type { Peers } from "../../peers/peers.ts";
 import { type Address, type Clock, formatAddress, parseAddress } from "../../ports/mod.ts";
 import type { NodeId } from "../../types/ids.ts";
 import { foldCase, sameName } from "../../values/names.ts";
+import { nameKey, serverKey } from "../members/index-keys.ts";
 import type { Members } from "../members/members.ts";
 import { hasReplicaTag, serverOf } from "../members/servers.ts";
 import { standaloneMember } from "../members/tags.ts";
@@ -54,7 +55,7 @@ export class NodeIdentityGuard {
     const { config, raft, members, nodeId } = this.#options;
     const configured = new Map(raft.servers().map(({ id, address }) => [id, parseAddress(address)]));
     const claims = new Map<NodeId, Member[]>([...configured.keys()].map((id) => [id, []]));
-    for (const member of members.members("lan")) {
+    for (const member of members.members("lan", serverKey)) {
       const id = serverOf(member, config.datacenter)?.id;
       if (id !== undefined && claims.get(id)?.push(member) === undefined) claims.set(id, [member]);
     }
@@ -158,7 +159,7 @@ export class NodeIdentityGuard {
   }
 
   #aliveInGossip(owner: NodeRecord): Claim | undefined {
-    const member = this.#options.members.members("lan").find(({ name }) => name === owner.node);
+    const member = this.#options.members.members("lan", nameKey(owner.node)).find(({ name }) => name === owner.node);
     const isAlive = member?.tags["id"] === owner.id && (member.status === "alive" || member.status === "leaving");
     return isAlive ? { id: owner.id, node: member.name, address: member.address } : undefined;
   }

@@ -30,9 +30,10 @@ import { Turns } from "../../limits/turns.ts";
 import type { Clock, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
 import { omit } from "../../schema/table.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
-import { foldCase, sameName } from "../../values/names.ts";
+import { foldCase } from "../../values/names.ts";
 import { memberNotReconciled } from "../../warnings/servers.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
+import { nameKey, nodeIdKey } from "../members/index-keys.ts";
 import type { Members } from "../members/members.ts";
 import { hasReplicaTag, isConsulAgentRole } from "../members/servers.ts";
 import { standaloneMember, startTag } from "../members/tags.ts";
@@ -275,10 +276,9 @@ export class Reconciliation {
   #conflictingMembersOf({ member, reaped }: News): readonly Member[] {
     const { config, members } = this.#options;
     if (!config.acl.isEnabled || reaped || member.status !== "alive" || this.#isKnown(member.name)) return [];
-    const id = idOf(member);
-    const collides = (other: Member): boolean => sameName(other.name, member.name) || (id !== "" && sameName(idOf(other), id));
+    const claimants = [nameKey(member.name), nodeIdKey(idOf(member))].flatMap((key) => members.members("lan", key));
     const isLive = ({ status }: Member): boolean => status === "alive" || status === "leaving";
-    return members.members("lan").filter((other) => other.name !== member.name && isLive(other) && collides(other));
+    return claimants.filter((other) => other.name !== member.name && isLive(other));
   }
 
   /** True if no token has registered the node, or a service on it. */
@@ -322,7 +322,8 @@ export class Reconciliation {
     for (const other of [node, idOf(member) === "" ? undefined : catalog.nodeWithId(idOf(member))])
       if (other !== undefined && !this.#isOfAgent(other))
         return `its name or ID is that of the external node ${other.node}. To take that node over, the agent must register with its agent token`;
-    const services = (node && catalog.evaluate({ kind: "nodeServices", node: node.node }).result?.services) ?? [];
+    // Each pass comes here for every member, and most need no services.
+    const services = () => (node && catalog.evaluate({ kind: "nodeServices", node: node.node }).result?.services) ?? [];
     const health = this.#healthOf(member.name);
     // Another agent may have the name now, and gossip knows only one of them. The catalog takes the
     // name of a healthy node away only if that node has no ID. (In Consul 1.8, an agent that was
@@ -330,13 +331,13 @@ export class Reconciliation {
     const isTaken = node !== undefined && node.id !== "" && node.id !== idOf(member) && health === "passing";
     const isServer = identities.isServer(member);
     const hasSameNameAndHost = node?.node === member.name && isSameHost(node.address, member.address);
-    if (config.acl.isEnabled && !isServer && services.length > 0 && !hasSameNameAndHost) {
+    if (config.acl.isEnabled && !isServer && !hasSameNameAndHost && services().length > 0) {
       if (isTaken) await this.#register(member, undefined, serfHealthCheck("critical"));
       return "its node has services at another address, or under a name that differs in letter case. To move them, the agent must register with its agent token";
     }
     const service = isServer ? consulService(member) : undefined;
     const isSame = node?.node === member.name && node.id === idOf(member) && node.address === member.address;
-    if (!isSame || health !== "passing" || (service !== undefined && !services.some((entry) => describes(entry, service)))) {
+    if (!isSame || health !== "passing" || (service !== undefined && !services().some((entry) => describes(entry, service)))) {
       logger.log("info", "member joined, marking health alive", { member: member.name });
       if (isTaken) {
         // The new agent creates no session until the node has its ID (local/reboot.ts). An agent
@@ -410,8 +411,8 @@ export class Reconciliation {
   }
 
   #healthOf(node: string): string | undefined {
-    const { result } = this.#options.catalog.evaluate({ kind: "nodeChecks", node });
-    return result.find((entry) => entry.checkId === serfHealth)?.status;
+    const check = this.#options.catalog.checkOfNode(node, serfHealth);
+    return check?.checkId === serfHealth ? check.status : undefined;
   }
 
   /**

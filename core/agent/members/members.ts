@@ -10,7 +10,7 @@
  *   tags.ts          what this agent says of itself       servers.ts        which members are servers, read from their tags
  *   pool.ts          one pool, as configured              retry-join.ts     asking again until somebody answers
  *   flood-join.ts    LAN servers into the WAN pool        keyring.ts        changing keys on every member
- *                                                         keyring-files.ts  where the keys are kept
+ *   index-keys.ts    finding members without a scan       keyring-files.ts  where the keys are kept
  *
  * An agent without sockets is its only member, and receives its own user events.
  */
@@ -32,6 +32,7 @@ import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import { type Bytes, emptyBytes, text, utf8 } from "../../values/bytes.ts";
 import { FloodJoin } from "./flood-join.ts";
+import { indexKeysOf, serverKey } from "./index-keys.ts";
 import { type Keyrings, openKeyrings } from "./keyring-files.ts";
 import type { GossipPoolOptions } from "./pool.ts";
 import { joinOnce } from "./retry-join.ts";
@@ -133,14 +134,16 @@ export class Members {
     return this.#wan;
   }
 
-  members(pool: PoolKind): readonly Member[] {
-    if (this.#options.createPool === undefined) return [this.#alone(pool)];
-    return this.#poolOf(pool)?.members() ?? [];
+  /** All members of a pool, or those with a key of index-keys.ts. */
+  members(pool: PoolKind, key?: string): readonly Member[] {
+    if (this.#options.createPool !== undefined) return this.#poolOf(pool)?.members(key) ?? [];
+    const self = this.#alone(pool);
+    return key === undefined || indexKeysOf(self).includes(key) ? [self] : [];
   }
 
   /** The servers of this datacenter, whatever their status. */
   servers(): readonly ServerMember[] {
-    return serversAmong(this.members("lan"), this.#options.config.datacenter);
+    return serversAmong(this.members("lan", serverKey), this.#options.config.datacenter);
   }
 
   self(): Member {
@@ -361,7 +364,7 @@ export class Members {
       clock: runtime.clock,
       logger,
       datacenter: config.datacenter,
-      lan: () => this.members("lan"),
+      lan: () => this.members("lan", serverKey),
       wan: () => wan.members(),
       join: (address) => wan.join([address]),
     });
@@ -379,7 +382,7 @@ type FromGossip = "members" | "evidence" | "self" | "coordinate" | "address" | "
 /** The part of the cluster's API that is the same on servers and clients. */
 export function gossipApi(members: Members): Pick<InternalClusterApi, FromGossip> {
   return {
-    members: (pool) => members.members(pool),
+    members: (pool, key) => members.members(pool, key),
     evidence: (pool, node) => members.evidence(pool, node),
     self: () => members.self(),
     coordinate: () => members.coordinate(),

@@ -9,6 +9,7 @@ import type { FileStore, Logger, Runtime } from "../../ports/mod.ts";
 import { createPool, type Pool, type PoolEvent, type PoolOptions } from "../../serf/pool.ts";
 import { lanSnapshotFile } from "../../serf/snapshot.ts";
 import type { StringMap } from "../../types/json.ts";
+import { indexKeysOf } from "./index-keys.ts";
 import { type PoolKeys, poolEncryption } from "./keyring-files.ts";
 import { cidrAndReconnectConfig, lanRejectReason, wanRejectReason } from "./servers.ts";
 import { nameInPool } from "./tags.ts";
@@ -59,6 +60,7 @@ export function createGossipPool(options: GossipPoolOptions): Pool {
     serf: {
       ...cidrAndReconnectConfig(config, kind),
       refuse: kind === "lan" ? (members) => lanRejectReason(members, self) : wanRejectReason,
+      indexKeys: indexKeysOf,
     },
     onEvent,
     onCall: kind === "lan" ? options.onCall : undefined,

@@ -29,6 +29,7 @@ import { mapConcurrently } from "../../time/map-concurrently.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { Problem } from "../../warnings/group.ts";
 import { AddressDiscovery, type AddressDiscoveryOptions, discoveryTimeout } from "./discovery.ts";
+import { serverKey } from "./index-keys.ts";
 import { lanJoinProblems, wanJoinProblems } from "./join-warnings.ts";
 import { potentialVoters } from "./servers.ts";
 
@@ -330,7 +331,7 @@ export class ConfiguredJoins {
  */
 function hasPeers(pool: PoolKind, { config, cluster }: Pick<ConfiguredJoinsOptions, "config" | "cluster">): boolean {
   const { datacenter, nodeName, server, bootstrapExpect } = config;
-  const members = cluster.members(pool);
+  const members = cluster.members(pool, serverKey);
   if (pool === "wan") {
     const remote = members.filter(({ tags }) => tags["dc"] !== datacenter);
     const reachable = new Set(remote.filter(({ status }) => status === "alive").map(({ tags }) => tags["dc"]));

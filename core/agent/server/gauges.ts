@@ -4,6 +4,7 @@ import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Metrics } from "../../ports/mod.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { SessionExpiry } from "../leader/sessions.ts";
+import { serverKey } from "../members/index-keys.ts";
 import type { Members } from "../members/members.ts";
 import type { QueryCache } from "./blocking-queries.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
@@ -78,9 +79,8 @@ function usageGauges({ metrics, config, catalog, members }: GaugesOptions): () =
     versionsBytes.set(past.versionsBytes);
     if (calls++ % callsBetweenCounts !== 0) return;
     services.set(catalog.countServiceNames());
-    const all = members.members("lan");
-    const serverCount = all.filter(({ tags }) => tags["role"] === "consul").length;
+    const serverCount = members.members("lan", serverKey).length;
     servers.set(serverCount);
-    clients.set(all.length - serverCount);
+    clients.set(members.members("lan").length - serverCount);
   };
 }

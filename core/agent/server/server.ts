@@ -381,7 +381,6 @@ class Server implements Role {
   #onMember(member: Member, reaped: boolean): void {
     const { bootstrap, leader } = this.#components;
     this.#options.onMember(member);
-    // Only for servers: each poll goes through all members, and thousands may join at once.
     if (serverOf(member, this.#options.config.datacenter) !== undefined) {
       this.#connectServers();
       bootstrap.look();

@@ -1,5 +1,6 @@
 /** How a leader registers the members in the catalog. */
 import { Reconciliation } from "../../../../core/agent/leader/reconcile.ts";
+import { indexKeysOf } from "../../../../core/agent/members/index-keys.ts";
 import type { Member } from "../../../../core/api/cluster.ts";
 import { Catalog } from "../../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";
@@ -38,7 +39,11 @@ function world(lan?: Pool, hasAcls = true) {
     clock,
     logger,
     config: { datacenter: "dc1", nodeName: "s1", acl: { isEnabled: hasAcls } },
-    members: { members: (pool) => (pool === "lan" ? [...members] : []), lan },
+    members: {
+      members: (pool, key) =>
+        pool === "lan" ? members.filter((one) => key === undefined || indexKeysOf(one).includes(key)) : [],
+      lan,
+    },
     identities: { memberRejectReason: ({ name }) => rejections.get(name), isServer: ({ name }) => connected.has(name) },
     initialRestore,
     raft: { write },
