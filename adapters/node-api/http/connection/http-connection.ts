@@ -605,9 +605,13 @@ export class HttpConnection implements BodyFlowControl, BatchedSocket, TimeoutTa
       this.destroy();
       return;
     }
+    this.#endInput();
+  };
+
+  readonly #endInput = (): void => {
     if (this.#batchStep === "waiting" || this.#queued !== undefined) {
       // The request arrived before the close, so it must not start out as cancelled.
-      (this.#queued ?? this.#owner.queues.next(this.#client)).then(this.#onEnd, ignoreClosed);
+      (this.#queued ?? this.#owner.queues.next(this.#client)).then(this.#endInput, ignoreClosed);
       return;
     }
     this.#ended = true;

@@ -166,6 +166,18 @@ describe("a server with more requests than it can handle", () => {
     assert.deepEqual(handled, ["/renew/a", "/fast"]);
   });
 
+  it("the HTTP server handles a request that has waited for 2 s if its client has closed its side at once", async () => {
+    const { handled, overload, connect } = server();
+    overload();
+    connect("10.0.0.1", get("/slow"));
+    // The second request of an iteration waits for its batch.
+    const socket = connect("10.0.0.1", get("/fast"));
+    socket.emit("end");
+    overload(2000);
+    await Promise.race([once(socket, "finish"), once(socket, "close")]);
+    assert.deepEqual(handled, ["/slow", "/fast"]);
+  });
+
   it("the HTTP server handles a waiting request before it closes the connection for a shutdown", async () => {
     const { handled, connections, overload, connect } = server();
     overload();
