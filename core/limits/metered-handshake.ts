@@ -5,6 +5,7 @@
  * piece waits for a turn of the scheduler, which measures it.
  */
 import { AgentError } from "../errors/errors.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import { CancelSource } from "../time/cancel-source.ts";
 import type { Millis } from "../types/ids.ts";
@@ -20,6 +21,8 @@ const handshakeBytesMax = 16 * 1024;
 const pieceBytesMax = 4096;
 /** How much time the input of a public listener's client may take before it counts as a flood. */
 const burstTimeMax: Millis = 100;
+/** A burst ends when the sender has been silent for this long, or with a short chunk. */
+const burstGapMin: Millis = 100;
 
 const connectionClosed = new AgentError("connection-closed", { message: "EOF" });
 
@@ -34,9 +37,9 @@ export interface MeteringOptions {
   readonly caller: UnauthenticatedCaller;
   /**
    * For a listener that serves callers without a credential. After the handshake, their input waits
-   * in this queue instead of being throttled, unless it is a flood.
+   * in `queue` instead of being throttled, unless it is a flood.
    */
-  readonly publicQueue?: WorkQueue | undefined;
+  readonly publicListener?: { readonly clock: Clock; readonly queue: WorkQueue } | undefined;
 }
 
 /**
@@ -94,12 +97,10 @@ class MeteredStream implements ByteStream {
   }
 
   async #readPiece(): Promise<Bytes | undefined> {
-    const isNewChunk = this.#held === undefined;
-    const chunk = this.#held ?? (await this.#stream.read());
+    const chunk = this.#held ?? (await this.#readChunk());
     this.#held = undefined;
     if (chunk === undefined || this.#hasCredential) return chunk;
 
-    if (isNewChunk && chunk.length < pieceBytesMax) this.#burstTime = 0;
     if (this.#handshakeBytesLeft === 0) await this.#handshakeEnd();
     await this.#turn();
 
@@ -110,6 +111,17 @@ class MeteredStream implements ByteStream {
     return chunk.subarray(0, length);
   }
 
+  async #readChunk(): Promise<Bytes | undefined> {
+    const clock = this.#options.publicListener?.clock;
+    if (clock === undefined) return this.#stream.read();
+
+    const begun = clock.monotonic();
+    const chunk = await this.#stream.read();
+    const hasPaused = clock.monotonic() - begun >= burstGapMin;
+    if (hasPaused || (chunk !== undefined && chunk.length < pieceBytesMax)) this.#burstTime = 0;
+    return chunk;
+  }
+
   #handshakeEnd(): Promise<void> {
     return new Promise((resolve) => {
       this.#whenHandshakeEnds = resolve;
@@ -117,7 +129,8 @@ class MeteredStream implements ByteStream {
   }
 
   #turn(): Promise<void> | undefined {
-    const { caller, publicQueue } = this.#options;
+    const { caller, publicListener } = this.#options;
+    const publicQueue = publicListener?.queue;
     const cancel = this.#aborted;
     const isThrottled = publicQueue === undefined || this.#handshakeBytesLeft !== undefined || this.#burstTime > burstTimeMax;
     if (isThrottled) return caller.nextTurn(cancel);

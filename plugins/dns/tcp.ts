@@ -96,8 +96,9 @@ export class TcpConnections {
   }
 
   #handshake(accepted: ByteStream, secure: Secure): Promise<ByteStream> {
+    const publicListener = { clock: this.#service.clock, queue: this.#turns };
     return this.#handshakeQueues.admit(handshakeOf(accepted), (caller) =>
-      meteredHandshake(accepted, { caller, publicQueue: this.#turns }, secure),
+      meteredHandshake(accepted, { caller, publicListener }, secure),
     );
   }
 

@@ -3,6 +3,7 @@
 import { handshakeOf, meteredHandshake } from "../../../core/limits/metered-handshake.ts";
 import { WorkQueue } from "../../../core/limits/scheduler.ts";
 import { UnauthenticatedQueues, UnauthenticatedSlots, unauthenticatedSlotsOf } from "../../../core/limits/unauthenticated.ts";
+import { pause } from "../../../core/ports/clock.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { eventLoopClock, settle } from "../../support/virtual-clock.ts";
@@ -87,13 +88,16 @@ describe("metered TLS", () => {
     const clock = eventLoopClock();
     const logged = new Set<unknown>();
     const queues = new UnauthenticatedQueues(clock, 0.2, { log: (_, { client }) => logged.add(client).size > 0 });
-    const publicQueue = isPublic ? new WorkQueue(clock, "normal") : undefined;
+    const publicListener = isPublic ? { clock, queue: new WorkQueue(clock, "normal") } : undefined;
 
     /** Each KiB of the peer's takes TLS 1 ms. The handshake ends after `handshakeBytes`. */
-    function connect(host: string, { chunkBytes = 65_536, chunks = 1000, handshakeBytes = 0, isMember = false } = {}) {
+    function connect(host: string, { chunkBytes = 65_536, chunks = 1000, gap = 0, handshakeBytes = 0, isMember = false } = {}) {
       const peer = { bytes: 0, largestPiece: 0, hasFailed: false, account: { isVerified: false }, endHandshake: () => {} };
       let chunksLeft = chunks;
-      const read = async () => (chunksLeft-- > 0 ? new Uint8Array(chunkBytes) : undefined);
+      const read = async () => {
+        if (gap > 0) await pause(clock, gap);
+        return chunksLeft-- > 0 ? new Uint8Array(chunkBytes) : undefined;
+      };
       const stream = { remote: { host }, account: peer.account, read } as ByteStream;
       const fail = (): void => {
         peer.hasFailed = true;
@@ -113,7 +117,7 @@ describe("metered TLS", () => {
         });
       queues
         .admit({ source: host, estimate: 2 }, async (caller) => {
-          await meteredHandshake(stream, { caller, publicQueue }, handshake);
+          await meteredHandshake(stream, { caller, publicListener }, handshake);
           if (isMember) caller.authenticate();
         })
         .catch(fail);
@@ -156,6 +160,16 @@ describe("metered TLS", () => {
     const peer = connect("a", { chunkBytes: 1024, chunks: 2000 });
     await clock.advance(2000);
     assert.deepEqual([peer.bytes, logged.size], [2000 * 1024, 0]);
+  });
+
+  it("a public TLS listener does not add up the large requests of a client that pauses between them", async () => {
+    const { clock, queues, connect } = listener({ isPublic: true });
+    const peer = connect("a", { chunks: 10, gap: 1000 });
+    await clock.advance(8000);
+    // These use up the share, so input that counts against it would be delayed.
+    for (let at = 0; at < 200; at++) void queues.admit({ source: `x${at}`, estimate: 200 }, async () => {}).catch(() => {});
+    await clock.advance(3000);
+    assert.deepEqual([peer.bytes, peer.hasFailed], [10 * 65_536, false]);
   });
 
   it("a TLS listener stops metering a connection that has shown a certificate or a token", async () => {
