@@ -86,15 +86,16 @@ async function run(call: LockCall): Promise<number> {
   if (processes === undefined) throw new CommandError("consul lock: this runtime cannot run other programs");
   // A stale read cannot tell who holds a lock.
   const api = await openApi({ ...call, flags: { ...flags, stale: false } });
-  await orFail("Error querying Consul agent", withTimeout(clock, sessionTtlDefault, api.getJson("/v1/agent/self")));
-
+  const deadline = clock.monotonic() + (flags.timeout || flags.try || Infinity);
   const stop = new CancelSource();
+  const queryAgent = () => withTimeout(clock, sessionTtlDefault, api.getJson("/v1/agent/self"));
+  await orFail("Error querying Consul agent", retryRateLimited(queryAgent, clock, deadline, stop));
+
   const over = new CancelSource();
   // SIGHUP has no handler, because that would undo `nohup`. The watchdog stops the child.
   for (const signal of ["SIGINT", "SIGTERM"] as const) context.host.onSignal(signal, () => stop.abort(), over);
   const name = flags.name || `Consul lock for '${words.join(" ")}' at '${prefix}'`;
   const key = joinKeyPath(prefix, ".lock");
-  const deadline = clock.monotonic() + (flags.timeout || flags.try || Infinity);
   const predecessors = new PreviousHolders(api, clock);
   let session: LockSession | undefined;
   try {

@@ -25,6 +25,7 @@ import {
   type LockStatus,
   withErrorContext,
 } from "./acquisition.ts";
+import { isRateLimited } from "./session.ts";
 
 /** The flags that mark a key as part of a semaphore. */
 const semaphoreFlag = 0xe0f69a2baa414de0n;
@@ -89,14 +90,13 @@ export class Semaphore implements Lockable {
   }
 
   async release(): Promise<void> {
-    const { api, session } = this.#contender;
-    for (let attempt = 0; attempt < releaseAttemptsMax; attempt++) {
-      const [pair] = await readPairs(api, this.#lockKey, {});
-      const holders = new Set(this.#decode(pair).holders);
-      // Dead holders are not removed here. The next contender that gets a slot removes them.
-      if (!holders.delete(session.id) || (await this.#swap(pair, holders))) break;
+    try {
+      await this.#leaveHolders();
+    } catch (error) {
+      // A holder without its own key counts as dead, so deleting that key also frees the slot.
+      if (!isRateLimited(error)) throw error;
     }
-    await deletePairs(api, this.#contenderKey(), {});
+    await deletePairs(this.#contender.api, this.#contenderKey(), {});
   }
 
   async cleanUp(): Promise<"removed" | "in use"> {
@@ -107,6 +107,16 @@ export class Semaphore implements Lockable {
     if (this.#decode(pair).holders.size > 0) return "in use";
     const query = { cas: String(pair.modifyIndex) };
     return (await withErrorContext("failed to remove semaphore", deletePairs(api, this.#lockKey, query))) ? "removed" : "in use";
+  }
+
+  async #leaveHolders(): Promise<void> {
+    const { api, session } = this.#contender;
+    for (let attempt = 0; attempt < releaseAttemptsMax; attempt++) {
+      const [pair] = await readPairs(api, this.#lockKey, {});
+      const holders = new Set(this.#decode(pair).holders);
+      // Dead holders are not removed here. The next contender that gets a slot removes them.
+      if (!holders.delete(session.id) || (await this.#swap(pair, holders))) return;
+    }
   }
 
   /** Returns the fence that an earlier attempt has written, but could not read. */

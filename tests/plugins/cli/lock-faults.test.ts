@@ -181,6 +181,19 @@ for (const [kind, limit] of [
       assert.equal(state.code, 0);
     });
 
+    it(`consul lock frees its ${kind} for the next holder and exits with 0 while all reads get 429`, async () => {
+      const { agent, on, endChild, state } = await start(limit);
+      await quiet();
+      on(/GET .*kv/, () => 429);
+      await endChild();
+      await passSeconds(agent, 12);
+      assert.deepEqual([state.code, await keysOf(agent), agent.catalog.lockDelays.all()], [0, ["a/.lock"], []]);
+
+      const next = lock(agent, `-n=${limit}`, "a", "x");
+      await quiet();
+      assert.equal(next.children.length, 1);
+    });
+
     type Run = Awaited<ReturnType<typeof start>>;
     const cleanups: readonly [string, RegExp, (run: Run) => unknown, RegExp][] = [
       ["another has taken", /destroy/, ({ occupy }) => occupy(), /Cleanup aborted/],
@@ -313,6 +326,15 @@ describe("consul lock with an agent that fails", () => {
     const { agent, on, children } = await start(1);
     on(/create/, () => 429, 2);
     await passSeconds(agent, 2);
+    assert.equal(children.length, 1);
+  });
+
+  it("consul lock repeats its first request to the agent each second after a 429", async () => {
+    const { agent, on, children } = await start(1);
+    on(/agent\/self/, () => 429, 2);
+    await passSeconds(agent, 1);
+    assert.equal(children.length, 0);
+    await passSeconds(agent, 1);
     assert.equal(children.length, 1);
   });
 
