@@ -479,6 +479,8 @@ describe("Raft's election timeouts", () => {
     const steppedDown = leader(options);
     for (let round = 0; round < 7; round++) steppedDown.wake();
     assert.equal(delayOf(steppedDown, "b"), 55);
+    const restartedLeader = new Server({ ...options, restored: { hardState: { term: 1, votedFor: "a" } } });
+    assert.equal(delayOf(restartedLeader, "b"), 55);
     const loser = candidate(options);
     assert.equal(delayOf(loser, "b"), 150);
     loser.receive("c", "heartbeat");
