@@ -248,16 +248,29 @@ describe("a follower that hears the leader, but is behind", () => {
     assert.equal((await readWhole(rendered.streamed.content)).length, count * length);
   });
 
-  simulated("a client agent that makes only stale reads leaves a server that is behind, and does not return", async (cluster) => {
-    const { world, client } = cluster;
-    congest(cluster, 250);
-    await sleep(world, 10 * second);
-    assert.ok((await lastContactAt(client)) > 3 * second);
-    await sleep(world, 6 * second);
-    // The agent chooses its server anew every two to three minutes.
-    for (const end = world.now + 700 * second; world.now < end; await sleep(world, 10 * second))
+  simulated(
+    "a client agent that makes only stale reads leaves a server that is behind, and avoids it while it is",
+    async (cluster) => {
+      const { world, client, follower } = cluster;
+      congest(cluster, 250);
+      await sleep(world, 10 * second);
+      assert.ok((await lastContactAt(client)) > 3 * second);
+      await sleep(world, 6 * second);
       assert.ok((await lastContactAt(client)) < 3 * second);
-  });
+
+      // The agent chooses its server anew every two to three minutes. The follower catches up for a
+      // moment whenever a congested connection is replaced, and may be chosen then.
+      for (const end = world.now + 700 * second; world.now < end; ) {
+        let hasCaughtUp = false;
+        for (let sample = 0; sample < 20; sample++) {
+          hasCaughtUp ||= (await lastContactAt(follower)) < 3 * second;
+          await sleep(world, second / 2);
+        }
+        const isCurrent = (await lastContactAt(client)) < 3 * second;
+        assert.ok(isCurrent || hasCaughtUp, "the client agent has returned to a server that was behind");
+      }
+    },
+  );
 });
 
 describe("a partition", () => {
