@@ -60,11 +60,12 @@ describe("readiness", () => {
       const machine = [leader, follower, await datacenter.start(datacenter.host(), "c1", { server: false })][at] as Machine;
       await waitUntilReady(datacenter, machine);
       world.network.faults.cut = (from, to) => (from === machine.host.address) !== (to === machine.host.address);
-      // A leader may serve until its lease ends.
+      // A leader may serve until its lease ends. It steps down only after more than five seconds.
       if (machine === leader) await sleep(world, 5000);
       const before = world.now;
-      assert.equal(await machine.agent.notReadyReason(), machine === leader ? "no leader is known" : noContact);
+      assert.equal(await machine.agent.notReadyReason(), noContact);
       assert.ok(world.now - before < 2100);
+      if (machine === leader) assert.equal(await machine.agent.notReadyReason(), "no leader is known");
       world.network.faults.cut = () => false;
       await waitUntilReady(datacenter, machine);
     });

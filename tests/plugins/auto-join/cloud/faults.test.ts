@@ -238,7 +238,7 @@ describe("HTTP helpers of auto-join providers", () => {
     let turns = 0;
     const soon = (fire: () => void) => {
       turns++;
-      fire();
+      setImmediate(fire);
     };
     const clock = { ...runtime.clock, monotonic: () => now++, soon };
     assert.deepEqual(await fetchJson({ ...caller, runtime: { ...caller.runtime, clock } }, { url }), pods);
