@@ -257,7 +257,10 @@ export class YamuxSession {
     accept(stream);
   }
 
-  /** Each write costs a TLS record and a system call, so this briefly waits for a response. */
+  /**
+   * Delays the acknowledgement until the next frame is sent, or until the event loop's next
+   * iteration. A write of its own would cost a TLS record and a system call.
+   */
   #acknowledge(id: number): void {
     if (this.#unsentAcks.length === 0) runSoon(this.#options.clock, () => this.#sendAcks());
     this.#unsentAcks.push(frame(frameType.windowUpdate, flag.ack, id, 0));

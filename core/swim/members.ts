@@ -114,7 +114,7 @@ export class MemberTable {
   /** Why the members of `claims` cannot be in one pool with these, or undefined if they can. */
   versionConflictWith(claims: readonly PushNodeState[]): string | undefined {
     if (versionConflict(this.#versions.examples(), claims) === undefined) return undefined;
-    // The message must name a member that still exists.
+    // An example may be out of date, so only a full scan can name the member that conflicts.
     return versionConflict(this.all(), claims);
   }
 

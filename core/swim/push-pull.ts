@@ -34,7 +34,10 @@ export class VersionCounts {
     if (group.count === 0) this.#groups.delete(key);
   }
 
-  /** One state for each group that {@link versionConflict} treats alike. Its member may be gone. */
+  /**
+   * Returns one state for each combination of version and liveness, which is all that decides a
+   * {@link versionConflict}. The member of that state may since have changed or been removed.
+   */
   examples(): readonly PushNodeState[] {
     return Array.from(this.#groups.values(), ({ example }) => example);
   }

@@ -258,8 +258,8 @@ describe("a follower that hears the leader, but is behind", () => {
       await sleep(world, 6 * second);
       assert.ok((await lastContactAt(client)) < 3 * second);
 
-      // The agent chooses its server anew every two to three minutes. The follower catches up for a
-      // moment whenever a congested connection is replaced, and may be chosen then.
+      // The agent chooses its server anew every two to three minutes. The follower sometimes
+      // catches up for a moment despite the congestion, and may be chosen then.
       for (const end = world.now + 700 * second; world.now < end; ) {
         let hasCaughtUp = false;
         for (let sample = 0; sample < 20; sample++) {

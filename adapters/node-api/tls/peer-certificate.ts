@@ -70,6 +70,7 @@ export function peerCertificateOf(socket: TLSSocket): PeerCertificate {
     uris() {
       try {
         // A proxy needs this for every peer, and parsing the chain costs as much as the handshake.
+        // So the chain is used only if another check has already parsed it.
         const names = chain === undefined ? socket.getPeerCertificate().subjectaltname : chain[0]?.subjectAltName;
         return urisIn(names ?? "");
       } catch {

@@ -322,7 +322,7 @@ export class Reconciliation {
     for (const other of [node, idOf(member) === "" ? undefined : catalog.nodeWithId(idOf(member))])
       if (other !== undefined && !this.#isOfAgent(other))
         return `its name or ID is that of the external node ${other.node}. To take that node over, the agent must register with its agent token`;
-    // Each pass comes here for every member, and most need no services.
+    // The query runs only on demand, because each pass handles every member, and few need it.
     const services = () => (node && catalog.evaluate({ kind: "nodeServices", node: node.node }).result?.services) ?? [];
     const health = this.#healthOf(member.name);
     // Another agent may have the name now, and gossip knows only one of them. The catalog takes the

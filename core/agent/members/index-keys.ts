@@ -10,7 +10,7 @@ export function nameKey(name: string): string {
   return `name ${foldCase(name)}`;
 }
 
-/** The key of all members with this node ID, in any letter case. No member has that of "". */
+/** The key of all members with this node ID, in any letter case. An empty ID finds no member. */
 export function nodeIdKey(id: string): string {
   return `id ${foldCase(id)}`;
 }

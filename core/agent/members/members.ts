@@ -134,7 +134,7 @@ export class Members {
     return this.#wan;
   }
 
-  /** All members of a pool, or those with a key of index-keys.ts. */
+  /** Returns all members of a pool, or only those indexed under `key` (see index-keys.ts). */
   members(pool: PoolKind, key?: string): readonly Member[] {
     if (this.#options.createPool !== undefined) return this.#poolOf(pool)?.members(key) ?? [];
     const self = this.#alone(pool);
