@@ -165,6 +165,15 @@ describe("the sessions of a leader", () => {
       assert.deepEqual(proposed.sort(), [`0 at ${20_000 + 1000 * seconds}`, "1 at 21000"]);
     });
 
+  it("a restore of 5,000 nodes extends the TTL of a session that is already running by 50 s", async () => {
+    const { expiry, clock, apply, proposed } = leaderWith(["10s"]);
+    await clock.advance(5000);
+    for (let node = 2; node <= 5000; node++) apply(registration(`n${node}`));
+    expiry.start();
+    await clock.advance(200_000);
+    assert.deepEqual(proposed, ["0 at 75000"]);
+  });
+
   for (const [event, act] of Object.entries<(expiry: SessionExpiry) => unknown>({
     "a restore": (expiry) => expiry.start(),
     "a renewal": (expiry) => expiry.renew(idOf(0)),
