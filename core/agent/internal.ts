@@ -84,6 +84,7 @@ export { failureOutcome, type RunDependencies, statusOfExitCode, unsupportedOutc
 // Parts of the agent: servers among the members, replication from the primary.
 
 export * from "./leader/replication.ts";
+export { nameKey } from "./members/index-keys.ts";
 export { serverOf } from "./members/servers.ts";
 
 // ACLs: checking the permissions of a caller.

@@ -89,7 +89,8 @@ export interface ServerContext {
   readonly tls: Pick<AgentTls, "authorities" | "trustAlso">;
   /** @unstable */
   readonly members: {
-    members(pool: "lan" | "wan"): readonly Member[];
+    /** All members of a pool, or those with this key of the pool's index. */
+    members(pool: "lan" | "wan", key?: string): readonly Member[];
     /** The address at which other agents reach this server's RPC. */
     serverAddress(): Address;
     /** The key that encrypts gossip in the LAN pool, in base64. Empty if there is none. */

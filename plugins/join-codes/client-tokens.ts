@@ -5,6 +5,7 @@ import {
   findAgentToken,
   foldCase,
   type JoinCodeUse,
+  nameKey,
   newAgentToken,
   rejected,
   type ServerContext,
@@ -36,7 +37,7 @@ export class ClientAgentTokenIssuer {
     const name = foldCase(use.node);
     const isTaken =
       catalog.evaluate<"nodeInfo">({ kind: "nodeInfo", node: name }).result !== undefined ||
-      members.members("lan").some((member) => foldCase(member.name) === name) ||
+      members.members("lan", nameKey(name)).length > 0 ||
       this.#find("server", name) !== undefined;
     if (isTaken) return false;
     if (this.#find("client", name) === undefined) {

@@ -32,6 +32,7 @@ import { majority } from "../../raft/quorum.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import { type Bytes, toHex } from "../../values/bytes.ts";
+import { serverKey } from "../members/index-keys.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import type { QueryCache } from "./blocking-queries.ts";
@@ -142,7 +143,7 @@ export class InitialRestore {
   async run(): Promise<void> {
     const { config, logger, catalog, members, raft, archives } = this.#options;
     const holders = members
-      .members("lan")
+      .members("lan", serverKey)
       .filter((member) => "restore" in member.tags && member.status !== "left" && serverOf(member, config.datacenter));
     // After a restart, the catalog looks new until the log is applied.
     await raft.whenApplied(await raft.readIndex(), readTimeout);

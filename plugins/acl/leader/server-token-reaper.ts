@@ -3,6 +3,7 @@ import {
   type Catalog,
   foldCase,
   isServerAgentToken,
+  nameKey,
   type ServerContext,
   type TokenRecord,
   topics,
@@ -77,7 +78,7 @@ export class ServerTokenReaper {
     // A new server is in gossip before it is in the catalog. After a restart of all servers, one
     // that is still down is only in the catalog.
     const name = foldCase(server.node);
-    const isMember = members.members("lan").some((member) => foldCase(member.name) === name && member.status !== "left");
+    const isMember = members.members("lan", nameKey(name)).some(({ status }) => status !== "left");
     const isInCatalog = catalog.evaluate<"nodeInfo">({ kind: "nodeInfo", node: name }).result !== undefined;
     return !isMember && !isInCatalog;
   }

@@ -1,6 +1,8 @@
 /** Which agent tokens of servers the leader deletes, and when. */
+
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { newAgentToken } from "../../../core/acl/tokens.ts";
+import { indexKeysOf } from "../../../core/agent/members/index-keys.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { UnindexedAclRecord } from "../../../core/catalog/model/acl-records.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
@@ -41,7 +43,10 @@ async function leaderWith({ gossip = "s2", issuesAgentTokens = true, ...scene }:
   if (scene.isInCatalog) await write(registration("s1", { service: serviceFields("consul") }));
 
   const config = { datacenter: "dc1", acl: { issuesAgentTokens } };
-  const lan = { members: (pool: string) => (pool === "lan" ? members(gossip) : []) };
+  const lan = {
+    members: (pool: string, key: string) =>
+      pool === "lan" ? members(gossip).filter((member) => indexKeysOf(member).includes(key)) : [],
+  };
   const reaper = new ServerTokenReaper({
     clock,
     catalog,
