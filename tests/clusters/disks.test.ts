@@ -41,6 +41,21 @@ describe("a server's data directory", () => {
   });
 });
 
+/** Resolves when the leader's log no longer has the entries that a killed server has missed. */
+async function compactMissedEntries(group: Group, load: Load): Promise<void> {
+  // The first snapshot may have begun before the kill. The second one covers missed entries.
+  for (let snapshot = 0; snapshot < 2; snapshot++) {
+    const said = group.running.map(({ agent }) => agent.output.length);
+    await load.acknowledged(between);
+    await Promise.all(group.running.map((server, at) => group.said(/snapshot complete up to/, [server], said[at])));
+  }
+
+  // For an election timeout after the last contact, a leader keeps the entries that a follower
+  // needs. The other server has compacted its log without regard to that.
+  const leader = await group.leader();
+  await group.transferLeadershipTo(group.running.find((server) => server !== leader) as Server);
+}
+
 describe("a server's log", () => {
   let group: Group;
 
@@ -54,13 +69,7 @@ describe("a server's log", () => {
     await load.acknowledged(between);
     const follower = await group.follower();
     await group.kill(follower);
-    // From now on, the second snapshot covers only writes that the follower has missed. Both other
-    // servers must have taken it, because either of them may lead then.
-    for (let snapshot = 0; snapshot < 2; snapshot++) {
-      const said = group.running.map(({ agent }) => agent.output.length);
-      await load.acknowledged(between);
-      await Promise.all(group.running.map((server, at) => group.said(/snapshot complete up to/, [server], said[at])));
-    }
+    await compactMissedEntries(group, load);
     await group.restart(follower);
     await group.said(/Installed remote snapshot/, [follower]);
     await load.finish();
@@ -225,11 +234,7 @@ describe("a server whose disk is full", () => {
     const load = new Load(group, "unsaved", random);
     const full = await group.follower();
     await group.kill(full);
-    for (let snapshot = 0; snapshot < 2; snapshot++) {
-      const said = group.running.map(({ agent }) => agent.output.length);
-      await load.acknowledged(between);
-      await Promise.all(group.running.map((server, at) => group.said(/snapshot complete up to/, [server], said[at])));
-    }
+    await compactMissedEntries(group, load);
     await diskOf(full).fill(0);
     await group.restart(full);
     await group.said(/cannot write to its disk.*Installed remote snapshot/s, [full]);

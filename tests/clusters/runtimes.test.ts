@@ -27,13 +27,6 @@ describe("a cluster of Node, Bun and Deno", () => {
   });
   after(() => group.stop());
 
-  async function transferLeadershipTo(server: Server): Promise<void> {
-    const { Config } = (await server.agent.json("/v1/agent/self")) as { Config: { NodeID: string } };
-    // A busy machine can cause an election of its own.
-    while ((await group.leader()) !== server)
-      await server.agent.retryConsul(["operator", "raft", "transfer-leader", `-id=${Config.NodeID}`]);
-  }
-
   it("the three servers of the mixed cluster run on Node, Bun and Deno", () => {
     for (const { name, agent } of group.servers)
       assert.match(readlinkSync(`/proc/${agent.pid}/exe`), new RegExp(`/${name}(\\.exe)?$`));
@@ -42,7 +35,7 @@ describe("a cluster of Node, Bun and Deno", () => {
   for (const [at, runtime] of runtimes.entries())
     it(`a cluster of Node, Bun and Deno loses no acknowledged write when its leader on ${runtime} is killed`, async () => {
       const server = group.servers[at] as Server;
-      await transferLeadershipTo(server);
+      await group.transferLeadershipTo(server);
 
       const load = new Load(group, runtime, random);
       await load.acknowledged(writesBetweenFaults);

@@ -142,6 +142,13 @@ export class Group {
     return this.others(await this.leader())[0] as Server;
   }
 
+  async transferLeadershipTo(server: Server): Promise<void> {
+    const { Config } = (await server.agent.json("/v1/agent/self")) as { Config: { NodeID: string } };
+    // A busy machine can cause an election of its own.
+    while ((await this.leader()) !== server)
+      await server.agent.retryConsul(["operator", "raft", "transfer-leader", `-id=${Config.NodeID}`]);
+  }
+
   /**
    * Resolves when each of these servers knows a leader, and holds everything that the leader had
    * when it was asked.
