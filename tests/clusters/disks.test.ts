@@ -50,8 +50,8 @@ async function compactMissedEntries(group: Group, load: Load): Promise<void> {
     await Promise.all(group.running.map((server, at) => group.said(/snapshot complete up to/, [server], said[at])));
   }
 
-  // For an election timeout after the last contact, a leader keeps the entries that a follower
-  // needs. The other server has compacted its log without regard to that.
+  // The leader may still have these entries, because it keeps them for one election timeout after
+  // it last heard from the killed server. The running follower has deleted them, so it must lead.
   const leader = await group.leader();
   await group.transferLeadershipTo(group.running.find((server) => server !== leader) as Server);
 }

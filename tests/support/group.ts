@@ -142,6 +142,7 @@ export class Group {
     return this.others(await this.leader())[0] as Server;
   }
 
+  /** Resolves when all running servers agree that `server` leads. Sends no ACL token. */
   async transferLeadershipTo(server: Server): Promise<void> {
     const { Config } = (await server.agent.json("/v1/agent/self")) as { Config: { NodeID: string } };
     // A busy machine can cause an election of its own.
