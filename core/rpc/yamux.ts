@@ -54,7 +54,7 @@ const unscheduledBytesMax = 2048;
 const keepAliveInterval: Millis = 30_000;
 /** Keep-alives are sent at multiples of this time, so that thousands need few wake-ups. */
 const keepAliveAlignment: Millis = 1000;
-/** The session ends if a ping stays unanswered, or a write stays blocked, for this long. */
+/** The session ends if the peer is silent after a ping, or a write is blocked, for this long. */
 const writeTimeout: Millis = 10_000;
 
 export interface YamuxOptions {
@@ -342,9 +342,10 @@ export class YamuxSession {
   }
 
   #armPingDeadline(): void {
+    const { taken } = this.#reader;
     this.#pingDeadline = pauseAwareClock(this.#options.clock).after(writeTimeout, () => {
-      // The reply may be among the frames that this agent has not had time to read.
-      if (this.#isWaitingForTurn) this.#armPingDeadline();
+      // The reply may be behind frames that this agent is still reading, or has had no time for.
+      if (this.#reader.taken > taken || this.#isWaitingForTurn) this.#armPingDeadline();
       else this.close(new AgentError("timeout", { message: "keepalive timeout" }));
     });
   }

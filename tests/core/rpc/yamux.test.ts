@@ -71,9 +71,24 @@ describe("yamux", () => {
       await settled();
       await clock.advance(14_000);
       assert.equal(session.isOpen, true);
-      await clock.advance(6000);
+      await clock.advance(16_000);
       assert.equal(session.isOpen, hasReplied);
     });
+
+  it("yamux keeps a session while the reply to a keep-alive is behind other frames that keep arriving", async () => {
+    const clock = eventLoopClock();
+    const [near, far] = streamPair(left, right);
+    const session = new YamuxSession(far, { side: "server", clock });
+    await clock.advance(30_000);
+    for (let count = 0; count < 5; count++) {
+      near.write(bytesOf("000200010000000000000007"));
+      await settled();
+      await clock.advance(9000);
+    }
+    assert.equal(session.isOpen, true);
+    await clock.advance(11_000);
+    assert.match(String(session.closed.reason), /keepalive timeout/);
+  });
 
   it("yamux accepts a stream opening recorded from Consul and acknowledges it with the same bytes as Consul", async () => {
     const [opening] = vectors(/108-rpc-yamux-open-c/);
@@ -240,12 +255,13 @@ describe("yamux", () => {
   });
 
   it("yamux ends the session only when a keepalive gets no response within 10 s", async () => {
-    const { world, client, near } = sessions();
+    const { world, client, server, far } = sessions();
     await world.pass(65_000);
     assert.equal(client.closed.aborted, false);
     // From now on, nothing comes back from the other side.
-    (near as MemoryStream).peer = undefined;
-    await world.pass(41_000);
+    (far as MemoryStream).peer = undefined;
+    server.close();
+    await world.pass(36_000);
     assert.match(String(client.closed.reason), /keepalive timeout/);
   });
 
