@@ -41,6 +41,8 @@ const sliceTurnsMax = 4096;
 const quantum: Millis = 1;
 /** A turn is charged at most this time. A longer one has most likely included a process pause. */
 export const turnCostMax: Millis = 250;
+/** The time that a request may need after its turn, for example to confirm the leadership. */
+const completionTimeMax: Millis = 500;
 /** Work that would wait longer is refused. Many callers give up after five seconds. */
 export const queueDelayMax: Millis = 4000;
 
@@ -159,7 +161,8 @@ export function sharedQueueOf(clock: Clock, priority: Priority): WorkQueue {
 
 /**
  * Returns the monotonic time at which the oldest critical or normal work that is still queued has
- * arrived, or Infinity if there is none.
+ * arrived, or Infinity if there is none. Work that has had its turn still counts for as long as it
+ * has waited, up to {@link completionTimeMax}.
  */
 export function backlogSince(clock: Clock): Millis {
   return schedulerOf(clock).backlogSince;
@@ -203,6 +206,8 @@ interface Task {
 interface Arrival {
   readonly at: Millis;
   tasks: number;
+  /** Once it has no tasks, the arrival is forgotten at this time. */
+  expiresAt: Millis;
 }
 
 interface TimeSlice {
@@ -238,6 +243,7 @@ class Scheduler {
   }
 
   get backlogSince(): Millis {
+    this.#forgetArrivals();
     const [oldest] = this.#arrivals;
     return oldest?.at ?? Number.POSITIVE_INFINITY;
   }
@@ -273,21 +279,29 @@ class Scheduler {
   /** Removes a task that has not begun. */
   remove(task: Task): void {
     task.queue.tasks.delete(task.source, task);
-    this.#releaseArrival(task);
+    this.#releaseArrival(task, this.#clock.monotonic());
     this.planSlice();
   }
 
   #retainArrival(now: Millis): Arrival {
-    const arrival = this.#running?.arrival ?? { at: now, tasks: 0 };
+    const arrival = this.#running?.arrival ?? { at: now, tasks: 0, expiresAt: now };
     arrival.tasks++;
     this.#arrivals.add(arrival);
     return arrival;
   }
 
-  #releaseArrival({ arrival }: Task): void {
+  #releaseArrival({ arrival }: Task, now: Millis): void {
     if (arrival === undefined) return;
     arrival.tasks--;
-    if (arrival.tasks === 0) this.#arrivals.delete(arrival);
+    arrival.expiresAt = now + Math.min(now - arrival.at, completionTimeMax);
+  }
+
+  #forgetArrivals(): void {
+    const now = this.#clock.monotonic();
+    for (const arrival of this.#arrivals) {
+      if (arrival.tasks > 0 || arrival.expiresAt > now) return;
+      this.#arrivals.delete(arrival);
+    }
   }
 
   /**
@@ -370,7 +384,7 @@ class Scheduler {
     const task = this.#running;
     if (task === undefined) return;
     this.#running = undefined;
-    this.#releaseArrival(task);
+    this.#releaseArrival(task, now);
 
     const { queue } = task;
     const time = Math.min(now - this.#turnBegunAt, turnCostMax);
@@ -381,6 +395,7 @@ class Scheduler {
 
   #endSlice(slice: TimeSlice): void {
     this.#endTurn(this.#clock.monotonic());
+    this.#forgetArrivals();
     this.#slice = undefined;
     this.planSlice(slice.turns);
   }

@@ -17,7 +17,7 @@ async function leader() {
     logger,
     parseTtl: Number,
     async destroy(id) {
-      endedAt.set(id, Math.round(clock.monotonic() / 1000));
+      endedAt.set(id, Math.floor(clock.monotonic() / 1000));
       sessions.remove(id);
     },
   });
@@ -39,6 +39,15 @@ describe("sessions at an overloaded leader", () => {
       .next()
       .then(() => queueWithBacklog("normal", 2).next())
       .then(() => sessions.renew("a"));
+    await clock.advance(30_000);
+    assert.equal(endedAt.get("a"), 43);
+  });
+
+  it("a session does not expire while the leader confirms its leadership for a renewal that has waited", async () => {
+    const { clock, sessions, endedAt, queueWithBacklog } = await leader();
+    void queueWithBacklog("normal", 4)
+      .next()
+      .then(() => clock.after(300, () => sessions.renew("a")));
     await clock.advance(30_000);
     assert.equal(endedAt.get("a"), 43);
   });
