@@ -22,6 +22,7 @@ import type {
 } from "../api/store.ts";
 import type { Command, CommandResult } from "../catalog/model/commands.ts";
 import type { QueryKind, QueryOf, QueryResults } from "../catalog/model/queries.ts";
+import type { SessionRecord } from "../catalog/model/records.ts";
 import { requireValidCommand } from "../catalog/model/validate-command.ts";
 import type { AgentConfig } from "../config/config.ts";
 import { AgentError } from "../errors/errors.ts";
@@ -57,10 +58,7 @@ export class AgentStore implements StoreApi {
   readonly #clock: Clock;
   readonly #limits: () => AgentConfig["limits"];
   readonly #limit: RateLimit;
-  /**
-   * A separate limit for the two calls that renew a session, so that a surge of other requests
-   * cannot make sessions expire.
-   */
+  /** A separate limit, so that a surge of other requests cannot make sessions expire. */
   readonly #renewalLimit: RateLimit;
   readonly #requestLimiter: RequestAdmission | undefined;
   readonly #refusals: RefusalLog;
@@ -91,7 +89,7 @@ export class AgentStore implements StoreApi {
     query: QueryOf<Kind>,
     options: ReadOptions,
   ): Promise<{ readonly meta: ReadMeta; readonly result: QueryResults[Kind] }> {
-    this.#take(query.kind === "session" ? this.#renewalLimit : this.#limit);
+    this.#take();
     this.#requestLimiter?.admitQuery(query.kind, options.source);
     return this.#store.read(query, this.#withToken(options));
   }
@@ -141,7 +139,7 @@ export class AgentStore implements StoreApi {
     return result;
   }
 
-  async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
+  async renewSession(id: string, options: WriteOptions = {}): Promise<SessionRecord | undefined> {
     this.#take(this.#renewalLimit);
     this.#requestLimiter?.admitMethod("Session.Renew", options.source);
     return this.#store.renewSession(id, this.#withToken(options));

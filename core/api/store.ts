@@ -10,6 +10,7 @@ import type {
   ResultItemOf,
   StreamedEvaluation,
 } from "../catalog/model/queries.ts";
+import type { SessionRecord } from "../catalog/model/records.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
 import type { AuditDetails } from "../values/audit.ts";
@@ -153,8 +154,8 @@ export interface StoreApi {
    */
   write(command: Command, options?: WriteOptions): Promise<CommandResult>;
 
-  /** Restarts the TTL of a session. Returns false if there is no such session. */
-  renewSession(id: string, options?: WriteOptions): Promise<boolean>;
+  /** Restarts the TTL of a session, and returns it. Returns undefined if it does not exist. */
+  renewSession(id: string, options?: WriteOptions): Promise<SessionRecord | undefined>;
 
   /** The current time for commands, in milliseconds since 1970. */
   now(): number;

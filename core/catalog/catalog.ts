@@ -75,7 +75,7 @@ import {
 import type { RemovalLog } from "./tables/removal-log.ts";
 import { caseInsensitiveKey } from "./tables/table.ts";
 import { Tables } from "./tables/tables.ts";
-import { topics, Watches } from "./tables/watch.ts";
+import { grantTopics, topics, Watches } from "./tables/watch.ts";
 
 /**
  * The maximum number of snapshots that are read at the same time. Each of them makes writes a
@@ -313,6 +313,12 @@ export class Catalog {
   /** The index at which a session was last created or ended. */
   get sessionsIndex(): LogIndex {
     return this.#tables.maxIndex(topics.sessions);
+  }
+
+  /** The log index at which a token, role or policy last changed, or a snapshot was restored. */
+  get aclLogIndex(): LogIndex {
+    const index = this.#tables.maxIndex(...grantTopics, topics.restore);
+    return Math.max(index - this.#offset, 0);
   }
 
   /** Whether a session would be invalidated if this check became critical. */

@@ -1,5 +1,7 @@
 /** Session.…: sessions, which hold locks. */
+
 import type { CommandResult, NewSession } from "../catalog/model/commands.ts";
+import type { SessionRecord } from "../catalog/model/records.ts";
 import { validateSession } from "../catalog/model/validate-session.ts";
 import { Fields, textOf } from "../codec/fields.ts";
 import { rejected } from "../errors/errors.ts";
@@ -28,13 +30,21 @@ function decodeId(fields: Fields): string {
   return fields.text("SessionID") || fields.text("Session");
 }
 
+function encodeFound(found: SessionRecord | undefined): Struct {
+  return { Sessions: found === undefined ? null : [encodeSession(found)] };
+}
+
+function decodeFound(fields: Fields): SessionRecord | undefined {
+  return structsField(fields, "Sessions").map(decodeSession)[0];
+}
+
 export const session: ReadMethod<"session"> = {
   method: "Session.Get",
   kind: "session",
   encode: ({ id }) => encodeId(id),
   decode: (fields) => ({ kind: "session", id: decodeId(fields) }),
-  encodeResult: (found) => ({ Sessions: found === undefined ? null : [encodeSession(found)] }),
-  decodeResult: (fields) => structsField(fields, "Sessions").map(decodeSession)[0],
+  encodeResult: encodeFound,
+  decodeResult: decodeFound,
 };
 
 export const sessions: ReadMethod<"sessions"> = {
@@ -122,21 +132,17 @@ export function decodeSessionOp(fields: Fields): SessionOp {
 
 // ---- Session.Renew
 
-/** The result is false if there is no such session. */
-export function renewSessionCall(id: string): Call<boolean> {
-  const call = readCall("Session.Renew", encodeId(id), (reply) => new Fields(reply).list("Sessions").length > 0);
+/** The result is undefined if there is no such session. */
+export function renewSessionCall(id: string): Call<SessionRecord | undefined> {
+  const call = readCall("Session.Renew", encodeId(id), (reply) => decodeFound(new Fields(reply)));
   // The call carries the options of a read, but a client sends it only once, like any write.
   return { ...call, repeatable: false };
 }
 
 async function renew({ store }: SessionHandlerContext, args: Fields, call: RpcCall): Promise<Struct> {
-  const where = { datacenter: requestDatacenter(args), token: args.text("Token"), cancel: call.cancel };
-  const id = decodeId(args);
-  const { result, meta } = await store.read<"session">({ kind: "session", id }, { consistency: "default", ...where });
-  // Also called if the session was not found, because ACLs may hide it, and the response must then
-  // be a denial.
-  const renewed = (await store.renewSession(id, where)) && result !== undefined;
+  const options = { datacenter: requestDatacenter(args), token: args.text("Token"), cancel: call.cancel };
+  const renewed = await store.renewSession(decodeId(args), options);
   // Consul leaves the other fields of the meta empty here.
-  const said = encodeQueryMeta({ index: renewed ? meta.index : 0, knownLeader: false, lastContact: 0 });
-  return { ...said, Sessions: renewed ? [encodeSession(result)] : null };
+  const meta = encodeQueryMeta({ index: renewed?.modifyIndex ?? 0, knownLeader: false, lastContact: 0 });
+  return { ...meta, ...encodeFound(renewed) };
 }

@@ -152,8 +152,6 @@ class Server implements RpcServer {
   /** For the frames of yamux, which include keep-alives, and for `criticalMethods`. */
   readonly #criticalQueue: WorkQueue;
   readonly #callQueue: WorkQueue;
-  /** A client agent reads a session before it renews it, so these calls have a short queue. */
-  readonly #sessionReadQueue: WorkQueue;
   readonly #largeArgumentsQueue: WorkQueue;
   #stopped = false;
   readonly #accepted: Counter;
@@ -166,7 +164,6 @@ class Server implements RpcServer {
     const { metrics = noMetrics, limits } = options;
     this.#criticalQueue = sharedQueueOf(options.clock, "critical");
     this.#callQueue = new WorkQueue(options.clock, "normal");
-    this.#sessionReadQueue = new WorkQueue(options.clock, "normal");
     this.#largeArgumentsQueue = new WorkQueue(options.clock, "bulk");
     this.#refusals = new RefusalLog(options.clock, options.logger, options.warnings);
     // The listener limits the total by the memory and the file descriptors.
@@ -407,18 +404,13 @@ class Server implements RpcServer {
   /** Like {@link #serveCall}, in a turn. Drops the call if its caller goes while it waits. */
   async #scheduleCall(request: RpcRequest, stream: ByteStream, cancel: Cancel): Promise<boolean> {
     const { host } = stream.remote;
-    const queue = this.#queueOf(request.method);
+    const queue = criticalMethods.has(request.method) ? this.#criticalQueue : this.#callQueue;
     if (queue.mustWait()) {
       const isRefused = queue === this.#callQueue && request.decodeError === undefined && queue.isOverloaded(host);
       if (isRefused) return this.#refuseCall(request, stream, cancel);
       await queue.next(host, { cancel });
     }
     return this.#serveCall(request, stream, cancel, this.#options.handlers);
-  }
-
-  #queueOf(method: string): WorkQueue {
-    if (criticalMethods.has(method)) return this.#criticalQueue;
-    return method === "Session.Get" ? this.#sessionReadQueue : this.#callQueue;
   }
 
   /** Agents know this error from `limits.request_limits`. They back off, and repeat the call. */

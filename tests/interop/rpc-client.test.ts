@@ -174,12 +174,12 @@ describe("our client agent's store over a real Consul server", { skip }, () => {
       const id = created.kind === "session" ? created.id : "";
       assert.deepEqual(await store.write(kv({ op: "acquire", key: "lock", value: utf8("me"), flags: 0, session: id })), took);
       assert.equal((await store.read<"kvGet">({ kind: "kvGet", key: "lock" }, anyhow)).result?.session, id);
-      assert.equal(await store.renewSession(id), true);
+      assert.equal((await store.renewSession(id))?.id, id);
       const { result: session } = await store.read<"session">({ kind: "session", id }, anyhow);
       assert.deepEqual([session?.lockDelay, session?.behavior, session?.ttl], [1000, "delete", "600s"]);
       assert.equal((await store.read<"sessions">({ kind: "sessions" }, anyhow)).result.length, 1);
       assert.deepEqual(await store.write({ kind: "sessionDestroy", id, now: 0 }), { kind: "done" });
-      assert.equal(await store.renewSession(id), false);
+      assert.equal(await store.renewSession(id), undefined);
       assert.deepEqual(await get("/v1/session/list"), []);
       assert.deepEqual(await store.write({ kind: "barrier" }), { kind: "done" });
     } finally {

@@ -353,7 +353,7 @@ describe("a leader whose disk hangs", () => {
         for (let round = 0; round < 30; round++) {
           await sleep(world, second);
           assert.equal(await get(client.agent, "k"), "v");
-          assert.equal(await client.agent.store.renewSession(session), true);
+          assert.equal((await client.agent.store.renewSession(session))?.id, session);
         }
         assert.equal(currentLeader(cluster), leader);
       },

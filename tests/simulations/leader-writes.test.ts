@@ -57,7 +57,7 @@ scenario("a busy client agent's writes go straight to the leader, and survive it
 scenario("a busy client agent renews a session while the leader hangs", async ({ leader, client }) => {
   const session = await createSession(client.agent, "c1", "30s");
   leader.host.pause();
-  assert.equal(await client.agent.store.renewSession(session), true);
+  assert.equal((await client.agent.store.renewSession(session))?.id, session);
 });
 
 scenario("no write of a busy client agent fails if a server stops two seconds after it gave up leadership", async (busy) => {

@@ -33,7 +33,7 @@ it("a client agent's session survives a restart of all servers", async () => {
     const { agent } = await startWithClient(datacenter);
     const session = await createSession(agent, "c1", "1h");
     await restartServers(datacenter);
-    assert.equal(await agent.store.renewSession(session), true);
+    assert.equal((await agent.store.renewSession(session))?.id, session);
   };
   await datacenter.world.run(run(), 600_000);
 });

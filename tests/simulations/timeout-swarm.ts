@@ -182,8 +182,9 @@ async function pauseEndsNoTtl(scenario: Scenario): Promise<void> {
   const stop = leader.agent.local.follow(() => (wasCritical ||= isCritical(leader)));
   await scenario.sleep(randomBetween(scenario.random, 1500, 4000));
   leader.host.resume();
-  const [isRenewed] = await renewals;
+  const [session] = await renewals;
   stop();
+  const isRenewed = session !== undefined;
   check(isRenewed && !wasCritical, "a pause ends no TTL", () => `the ${isRenewed ? "check" : "session"} has ended`);
 }
 

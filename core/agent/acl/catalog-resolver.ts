@@ -5,7 +5,7 @@ import { hashSecret, hiddenSecret } from "../../acl/secrets.ts";
 import type { Consistency } from "../../api/store.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
-import { type Subscription, topics } from "../../catalog/tables/watch.ts";
+import { grantTopics, type Subscription } from "../../catalog/tables/watch.ts";
 import { isPrimaryDatacenter } from "../../config/acl.ts";
 import { AgentError, hasErrorCode, messageOf, tooManyHeldError } from "../../errors/errors.ts";
 import type { Cancel } from "../../types/cancel.ts";
@@ -15,7 +15,6 @@ import { type Resolver, reauthorizeAttemptsMax, unstablePermissionsError } from 
 import { TokenSecretCache } from "./secret-map.ts";
 
 const knownMax = 16_384;
-const grantTopics = [topics.acl("tokens"), topics.acl("roles"), topics.acl("policies")];
 
 /** Says whether a server's catalog is fresh enough for a consistency, and waits until it is. */
 export interface CatalogFreshness {

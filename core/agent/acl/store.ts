@@ -21,6 +21,7 @@
  *   shared-responses.ts         one encoded response for equal filtered answers
  *   acl.ts                      the agent's own tokens
  */
+
 import type { Caller } from "../../acl/acl.ts";
 import { permissionDeniedError } from "../../acl/denial.ts";
 import { routeGlobalWrite, tokenForRemote } from "../../api/remote-datacenter.ts";
@@ -38,6 +39,7 @@ import type {
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import { requireVisible } from "../../catalog/model/connect-records.ts";
 import type { Query, QueryKind, QueryOf, QueryResults } from "../../catalog/model/queries.ts";
+import type { SessionRecord } from "../../catalog/model/records.ts";
 import { AgentError } from "../../errors/errors.ts";
 import { LruCache } from "../../limits/lru-cache.ts";
 import { abortWith, CancelSource } from "../../time/cancel-source.ts";
@@ -69,6 +71,8 @@ type Found<Kind extends QueryKind> = { readonly meta: ReadMeta; readonly result:
 export interface UnauthenticatedStore extends StoreApi, CatalogFreshness {
   read<Kind extends QueryKind>(query: QueryOf<Kind>, options: ReadOptions, view?: FilteredCatalog): Promise<Found<Kind>>;
   meta(index: LogIndex): ReadMeta;
+  /** Resolves when the catalog has the leader's tokens, roles and policies. */
+  freshAcls(cancel?: Cancel): Promise<void>;
 }
 
 export interface AclStoreOptions extends FilteredCatalogsOptions, Pick<AclWritesOptions, "acl"> {
@@ -179,9 +183,13 @@ export class AclStore implements StoreApi {
     this.#writes.check(await this.#writer(options), command);
   }
 
-  async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
+  async renewSession(id: string, options: WriteOptions = {}): Promise<SessionRecord | undefined> {
     if (this.#isRemote(options)) return this.#store.renewSession(id, await this.#leaving(options));
-    return this.#writes.renewSession(await this.#writer(options), id, options);
+
+    // The node of a session never changes, so a follower need not wait for unrelated writes.
+    const isKnown = this.#options.catalog.evaluate({ kind: "session", id }).result !== undefined;
+    await (isKnown ? this.#store.freshAcls(options.cancel) : this.#store.fresh("default", options.cancel));
+    return this.#writes.renewSession(await this.#resolveLocally(options), id, options);
   }
 
   /**
@@ -265,8 +273,12 @@ export class AclStore implements StoreApi {
   }
 
   /** The rows that a command replaces must be fresh, even for a token of a remote datacenter. */
-  async #writer({ token, cancel }: WriteOptions): Promise<Caller> {
-    await this.#store.fresh("default", cancel);
+  async #writer(options: WriteOptions): Promise<Caller> {
+    await this.#store.fresh("default", options.cancel);
+    return this.#resolveLocally(options);
+  }
+
+  #resolveLocally({ token, cancel }: WriteOptions): Caller | Promise<Caller> {
     const secret = secretOrAnonymous(token);
     return this.#resolver.resolveNow(secret, "stale") ?? this.#resolver.resolve(secret, cancel, "stale");
   }

@@ -11,6 +11,7 @@ import { PreconditionRecorder } from "../../catalog/apply/preconditions.ts";
 import type { TxnError } from "../../catalog/apply/txn.ts";
 import type { Catalog } from "../../catalog/catalog.ts";
 import type { Command, CommandResult, RegisterCommand, TxnOp } from "../../catalog/model/commands.ts";
+import type { SessionRecord } from "../../catalog/model/records.ts";
 import { ResultFilter } from "../../catalog/model/result-filter.ts";
 import type { RowLookup } from "../../catalog/model/rows.ts";
 import { messageOf } from "../../errors/errors.ts";
@@ -73,9 +74,9 @@ export class AclWrites {
     return undefined;
   }
 
-  async renewSession(caller: Caller, id: string, options: WriteOptions): Promise<boolean> {
+  async renewSession(caller: Caller, id: string, options: WriteOptions): Promise<SessionRecord | undefined> {
     const needs = permissionsForSession(id, this.#options.catalog);
-    if (needs === undefined) return false;
+    if (needs === undefined) return undefined;
     this.#demand(caller, needs);
     return this.#options.store.renewSession(id, options);
   }

@@ -8,6 +8,7 @@
  * Apart from the views, the store caches no results. The servers decide on consistency and
  * datacenters.
  */
+
 import { isUnknownTokenError } from "../../acl/denial.ts";
 import { readCacheKey, tokenScopedCacheKey } from "../../api/read-key.ts";
 import type {
@@ -24,6 +25,7 @@ import type {
 import type { TokenWithRolesAndPolicies } from "../../catalog/model/acl-records.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { FilterAndSortOptions, Query, QueryKind, QueryOf, QueryResults } from "../../catalog/model/queries.ts";
+import type { SessionRecord } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { fetchGrants } from "../../endpoints/acl-resolve.ts";
 import { instancesByAddress, nodeServiceList } from "../../endpoints/catalog.ts";
@@ -153,7 +155,7 @@ export class ClientStore implements StoreApi {
     return result;
   }
 
-  renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
+  renewSession(id: string, options: WriteOptions = {}): Promise<SessionRecord | undefined> {
     return this.call(renewSessionCall(id), options);
   }
 

@@ -37,9 +37,10 @@ export type ServerRequest =
   | { readonly kind: "writePiece"; readonly id: number; readonly number: number; readonly piece: Bytes }
   /**
    * Asks for the index from which on an answer is as fresh as the leader's own. With `consistent`,
-   * a majority confirms it, and not only a lease.
+   * a majority confirms it, and not only a lease. With `isForAcls`, only the ACLs need to be fresh.
+   * Servers of 1.0.0-rc.3 ignore that field, and so return a later index than necessary.
    */
-  | { readonly kind: "readIndex"; readonly consistent: boolean }
+  | { readonly kind: "readIndex"; readonly consistent: boolean; readonly isForAcls?: true }
   /** Renews a session. The answer is true if the session exists. */
   | { readonly kind: "renewSession"; readonly id: string }
   /**
@@ -93,7 +94,8 @@ export function decodeRequest(bytes: Bytes): ServerRequest | undefined {
       return { kind, id: numbered, number: ordered, piece };
     }
     case "readIndex":
-      return typeof consistent === "boolean" ? { kind, consistent } : undefined;
+      if (typeof consistent !== "boolean") return undefined;
+      return fields["isForAcls"] === true ? { kind, consistent, isForAcls: true } : { kind, consistent };
     case "renewSession":
       return typeof id === "string" && id.length <= sessionIdLengthMax ? { kind, id } : undefined;
     case "claim": {

@@ -12,6 +12,7 @@
  * queries have failed, a consistent read waits only for {@link outageHoldTimeout}.
  */
 import { behindAfter, type Consistency, outageHoldTimeout } from "../../api/store.ts";
+import type { Catalog } from "../../catalog/catalog.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { AgentError, hasErrorCode, noLeader } from "../../errors/errors.ts";
 import { type Clock, pauseAwareClock } from "../../ports/clock.ts";
@@ -27,10 +28,18 @@ import type { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
 /** How long the leader may take to answer. A shorter `rpc_hold_timeout` does not shorten this. */
 export const readTimeout: Millis = 5000;
 
+/** The request that a follower sends for each kind of barrier. */
+const indexRequests = {
+  default: { kind: "readIndex", consistent: false },
+  consistent: { kind: "readIndex", consistent: true },
+  acls: { kind: "readIndex", consistent: false, isForAcls: true },
+} as const;
+
 export interface ReadBarrierOptions {
   readonly clock: Clock;
   readonly currentConfig: () => Pick<AgentConfig, "rpcHoldTimeout">;
   readonly raft: RaftNode;
+  readonly catalog: Pick<Catalog, "aclLogIndex">;
   /**
    * True while the catalog may still be replaced, so it must not serve reads (initial-restore.ts).
    */
@@ -50,7 +59,7 @@ export class ReadBarrier {
    * ago.
    */
   #caughtUp = false;
-  readonly #rounds = { default: new RequestBatcher(), consistent: new RequestBatcher() };
+  readonly #rounds = { default: new RequestBatcher(), consistent: new RequestBatcher(), acls: new RequestBatcher() };
 
   constructor(options: ReadBarrierOptions) {
     this.#options = options;
@@ -75,7 +84,7 @@ export class ReadBarrier {
 
   /** Resolves when the catalog may answer with this consistency. Rejects with `no-leader`. */
   async reach(consistency: Consistency, ends?: CancelMode): Promise<void> {
-    const { clock, currentConfig, raft, lag, metrics } = this.#options;
+    const { clock, raft, lag, metrics } = this.#options;
     if (this.mayReadNow(consistency)) {
       this.#caughtUp = true;
       if (consistency === "consistent") metrics.consistentRead.observe(0);
@@ -90,28 +99,41 @@ export class ReadBarrier {
     const { term } = raft;
     const electionEndsAt = ends?.at === "once" ? begun + raft.electionTimeLeft() : begun;
     const failsFast = consistent && ends?.at !== "once" && lag.isOutage;
-    const timeout = failsFast ? outageHoldTimeout : Math.max(currentConfig().rpcHoldTimeout, readTimeout);
+    const timeout = failsFast ? outageHoldTimeout : this.#holdTimeout();
+    const barrier = consistent ? "consistent" : "default";
     try {
-      await this.#catchUp(consistent, ends, timeout);
+      await this.#catchUp(barrier, ends, timeout);
     } catch (error) {
       const left = electionEndsAt - clock.monotonic();
       const hasSameLeader = raft.term === term && this.#hearsLeader();
       if (!hasErrorCode(error, "no-leader") || hasSameLeader || left <= 0) throw error;
-      await this.#catchUp(consistent, ends, left);
+      await this.#catchUp(barrier, ends, left);
     }
     this.#caughtUp = true;
     if (consistent) metrics.consistentRead.observe(clock.monotonic() - begun);
   }
 
+  /**
+   * Resolves when the catalog has the leader's ACLs, even if it lacks later entries of other kinds.
+   * Rejects with `no-leader`.
+   */
+  async reachAcls(ends: CancelMode): Promise<void> {
+    if (!this.mayReadNow("default")) await this.#catchUp("acls", ends, this.#holdTimeout());
+  }
+
+  #holdTimeout(): Millis {
+    return Math.max(this.#options.currentConfig().rpcHoldTimeout, readTimeout);
+  }
+
   /** Gets a read index from the leader, and waits until it is applied here. */
-  async #catchUp(consistent: boolean, ends: CancelMode | undefined, timeout: Millis): Promise<void> {
+  async #catchUp(barrier: keyof typeof indexRequests, ends: CancelMode | undefined, timeout: Millis): Promise<void> {
     const { clock, raft, forwarder, requests } = this.#options;
-    const round = consistent ? this.#rounds.consistent : this.#rounds.default;
+    const request = indexRequests[barrier];
     const applied = forwarder.forward({
-      here: async () => raft.whenApplied(await this.readIndex(consistent), timeout),
+      here: async () => raft.whenApplied(await this.readIndex(request.consistent), timeout),
       there: async (leader) => {
-        const index = await round.send(() =>
-          forwarder.sendToLeader(leader, true, () => requests.send(leader, { kind: "readIndex", consistent }, readTimeout)),
+        const index = await this.#rounds[barrier].send(() =>
+          forwarder.sendToLeader(leader, true, () => requests.send(leader, request, readTimeout)),
         );
         await raft.whenApplied(asNonNegativeInteger(index) ?? Number.MAX_SAFE_INTEGER, timeout);
       },
@@ -138,6 +160,13 @@ export class ReadBarrier {
     const { raft, isNew } = this.#options;
     if (isNew()) throw noLeader();
     return !consistent && raft.leaseValid() ? raft.commitIndex : raft.readIndex();
+  }
+
+  /** Like {@link readIndex}, for a catalog of which only the ACLs need to be fresh. */
+  async aclIndex(): Promise<LogIndex> {
+    const { raft, catalog } = this.#options;
+    await raft.whenApplied(await this.readIndex(false), readTimeout);
+    return catalog.aclLogIndex;
   }
 
   /** Called when the leader changes, or is lost. */

@@ -32,8 +32,9 @@ const localSource = "local";
 const exemptMethod = /^(Status\.|Operator\.(?!Usage$)|SnapshotSchedule\.(?!Status$))/;
 
 /**
- * The two calls that renew a session have the same rates, but separate buckets. Otherwise a surge
- * of other requests, even ones that ACLs deny, would make sessions expire and release their locks.
+ * Renewals have the same rates as other calls, but separate buckets. Otherwise a surge of other
+ * requests, even ones that ACLs deny, would make sessions expire and release their locks. Client
+ * agents of 1.0.0-rc.3 read a session before they renew it.
  */
 const renewalMethods: ReadonlySet<string> = new Set(["Session.Get", "Session.Renew"]);
 

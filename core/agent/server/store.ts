@@ -32,6 +32,7 @@ import {
   type ResultItemOf,
   resultFromItems,
 } from "../../catalog/model/queries.ts";
+import type { SessionRecord } from "../../catalog/model/records.ts";
 import { tryDecodeZeroCopy } from "../../codec/cbor.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { requireWritable } from "../../config/snapshot-copy.ts";
@@ -239,6 +240,11 @@ export class ServerStore implements StoreApi {
     return this.#readBarrier.reach(consistency, { cancel, at: "soon" });
   }
 
+  /** Like {@link fresh} with the default consistency, but only for tokens, roles and policies. */
+  freshAcls(cancel?: Cancel): Promise<void> {
+    return this.#readBarrier.reachAcls({ cancel, at: "soon" });
+  }
+
   /** Like {@link fresh}, for the default consistency of a blocking query that is waiting. */
   stillFresh(cancel: Cancel): Promise<void> {
     return this.#readBarrier.reach("default", { cancel, at: "once" });
@@ -297,12 +303,19 @@ export class ServerStore implements StoreApi {
     return this.#forwarder.sendToLeader(leader, false, send, position);
   }
 
-  async renewSession(id: string, options: WriteOptions = {}): Promise<boolean> {
+  async renewSession(id: string, options: WriteOptions = {}): Promise<SessionRecord | undefined> {
     const remote = this.#remote(options.datacenter);
     if (remote !== undefined) return remote.renewSession(id, options);
     requireWritable(this.#options.currentConfig());
-    const { requests } = this.#options;
-    const { value } = await this.#forwarder.forward({
+
+    const { requests, catalog } = this.#options;
+    const find = () => catalog.evaluate({ kind: "session", id }).result;
+    // Only a new session needs a fresh catalog, which may take long behind large writes.
+    if (find() === undefined) await this.fresh("default", options.cancel);
+    const session = find();
+    if (session === undefined) return undefined;
+
+    const { value: isRenewed } = await this.#forwarder.forward({
       here: async () => this.#renewHere(id),
       there: async (leader) =>
         (await this.#forwarder.sendToLeader(leader, true, () =>
@@ -311,7 +324,7 @@ export class ServerStore implements StoreApi {
       repeatable: true,
       ends: { cancel: options.cancel, at: "soon" },
     });
-    return value;
+    return isRenewed ? session : undefined;
   }
 
   /**
@@ -328,7 +341,7 @@ export class ServerStore implements StoreApi {
         if (request.term !== undefined && request.term !== this.#options.raft.term) throw noLeader();
         return toWireResult(await this.#proposeStamped(request.command, from));
       case "readIndex":
-        return this.#readBarrier.readIndex(request.consistent);
+        return request.isForAcls === true ? this.#readBarrier.aclIndex() : this.#readBarrier.readIndex(request.consistent);
       case "renewSession":
         this.#options.requestLimiter?.admitMethod("Session.Renew", from);
         return this.#renewHere(request.id);

@@ -87,6 +87,9 @@ export const topics = {
   kvPrefix: (prefix: string): Topic => `${prefixMark}${prefix}`,
 } as const;
 
+/** The tables that decide what a secret may do. */
+export const grantTopics: readonly Topic[] = [topics.acl("tokens"), topics.acl("roles"), topics.acl("policies")];
+
 const keyMark = "kv:";
 const prefixMark = "kv-prefix:";
 

@@ -1,9 +1,7 @@
 /** /v1/session/: creates, destroys, renews and lists sessions. */
 
-import type { WriteOptions } from "../../../core/api/store.ts";
 import type { NewSession } from "../../../core/catalog/model/commands.ts";
 import { sessionRecordShape } from "../../../core/catalog/model/record-tables.ts";
-import type { SessionRecord } from "../../../core/catalog/model/records.ts";
 import { validateSession } from "../../../core/catalog/model/validate-session.ts";
 import { rejected } from "../../../core/errors/errors.ts";
 import { millisOfNanoseconds, parseDuration } from "../../../core/go/duration.ts";
@@ -170,16 +168,7 @@ async function renew(context: ApiContext, request: HttpRequest): Promise<HttpRep
   refuseNamespace(request);
   const { agent } = context;
   const id = requirePathSuffix(request, "Missing session");
-  const options = parseWriteOptions(request, agent);
-  const session = await find(context, id, options);
-  // Also called if the session was not found, because ACLs may hide it, and the response must then
-  // be a denial.
-  if (!(await agent.store.renewSession(id, options)) || session === undefined)
-    throw new HttpError(404, `Session id '${id}' not found`);
+  const session = await agent.store.renewSession(id, parseWriteOptions(request, agent));
+  if (session === undefined) throw new HttpError(404, `Session id '${id}' not found`);
   return jsonReply(`[${sessionJson(session)}]`, isPretty(request, agent));
-}
-
-async function find(context: ApiContext, id: string, options: WriteOptions): Promise<SessionRecord | undefined> {
-  const { result } = await context.agent.store.read<"session">({ kind: "session", id }, { consistency: "default", ...options });
-  return result;
 }

@@ -15,7 +15,7 @@ function setUp(rpcRate: number, rpcMaxBurst: number, requestLimiter?: RequestAdm
     readShared: () => Promise.resolve(requests.push("readShared") && response),
     sharedNow: () => requests.push("sharedNow") && response,
     write: () => Promise.resolve(requests.push("write") && { kind: "done" }),
-    renewSession: () => Promise.resolve(requests.push("renewSession") > 0),
+    renewSession: async () => void requests.push("renewSession"),
     now: () => 7,
   } as unknown as StoreApi;
   const clock = new VirtualClock();
@@ -67,8 +67,7 @@ describe("AgentStore rate limiting", () => {
     const { limited } = setUp(1, 2);
     for (let count = 0; count < 2; count++) await limited.write({ kind: "barrier" });
     await assert.rejects(limited.write({ kind: "barrier" }), rejection);
-    await limited.read({ kind: "session", id: "id" }, { consistency: "default" });
-    await limited.renewSession("id");
+    for (let count = 0; count < 2; count++) await limited.renewSession("id");
     await assert.rejects(limited.renewSession("id"), rejection);
   });
 

@@ -7,6 +7,7 @@ import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
 import { encode } from "../../../core/codec/cbor.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../../../core/values/bytes.ts";
+import { putPolicy, putToken } from "../../support/acl-records.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 import { checkFields } from "../../support/registration.ts";
@@ -74,6 +75,18 @@ describe("restoring an operator's snapshot", () => {
     server.apply(set("a", "changed"), set("c", "3"));
     assert.deepEqual(server.apply(...restoring(backup)), { kind: "done" });
     assert.deepEqual([server.value("a"), server.value("b"), server.value("c")], ["1", "2", undefined]);
+  });
+
+  it("Catalog.aclLogIndex is the log position of the last restore or change of ACLs, also after a restart", () => {
+    const origin = new Server(5000);
+    origin.apply(putToken("old"));
+    const server = new Server();
+    for (const commands of [[putToken("first")], restoring(origin.backup()), [putPolicy("later")]]) {
+      server.apply(...commands);
+      const changedAt = server.index;
+      server.apply(set("a", "1"));
+      assert.deepEqual([server.catalog.aclLogIndex, server.restarted().catalog.aclLogIndex], [changedAt, changedAt]);
+    }
   });
 
   it("an onlyIfNew snapshot restore is rejected if a leader is established before any of its steps", () => {

@@ -91,7 +91,7 @@ export function catalogStore(clock: Clock): CatalogStore {
     },
     async renewSession(id) {
       check({});
-      return catalog.evaluate<"session">({ kind: "session", id }).result !== undefined;
+      return catalog.evaluate<"session">({ kind: "session", id }).result;
     },
   };
   return Object.assign(served, { catalog, store, apply, shared });

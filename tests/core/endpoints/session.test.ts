@@ -25,7 +25,7 @@ describe("sessions over RPC", () => {
         const { result } = await world.settle(client.read(query, { consistency: "default" }));
         assert.deepEqual(result, served.catalog.evaluate(query).result);
       }
-      assert.equal(await world.settle(client.renewSession(id, {})), isAlive);
+      assert.equal((await world.settle(client.renewSession(id, {})))?.name, isAlive ? "mine" : undefined);
       assert.deepEqual(await world.settle(client.write({ kind: "sessionDestroy", id, now: 0 })), { kind: "done" });
     }
   });
@@ -37,15 +37,10 @@ describe("sessions over RPC", () => {
     assert.deepEqual(await world.settle(client.write({ kind: "sessionCreate", session, now: 0 })), result);
   });
 
-  it("Session.Renew succeeds only if the caller's token can both renew and read the session", async () => {
-    const { served, replace, world, client } = await start();
-    const { read } = served.store;
-    replace({
-      renewSession: async (_id, options) => options?.token === "good",
-      read: (query, options) => (options.token && options.consistency === "default" ? read(query, options) : assert.fail()),
-    });
-    const renew = (number: number, token: string) => world.settle(client.renewSession(sessionFields(number).id, { token }));
-    assert.deepEqual([await renew(1, "good"), await renew(1, "bad"), await renew(9, "good")], [true, false, false]);
+  it("Session.Renew passes on the caller's token", async () => {
+    const { replace, world, client } = await start();
+    replace({ renewSession: (_id, options) => Promise.reject(new Error(`renewed as ${options?.token}`)) });
+    await assert.rejects(world.settle(client.renewSession(session.id, { token: "T" })), /renewed as T/);
   });
 
   it("a request to destroy a session has an empty TTL, because Consul's servers validate it", () => {

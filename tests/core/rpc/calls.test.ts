@@ -58,7 +58,7 @@ describe("an overloaded RPC server", () => {
       if (method === "Test.Slow") clock.skip(100);
       return {};
     };
-    const methods = ["Test.Slow", "Test.Quick", "Session.Get", "Session.Renew", "Status.Ping", "Status.RaftStats"];
+    const methods = ["Test.Slow", "Test.Quick", "Session.Renew", "Status.Ping", "Status.RaftStats"];
     const { world, lines } = await serving(Object.fromEntries(methods.map((method) => [method, handle])), { clock });
     async function connect(host: string) {
       const connection = await world.settle(world.streams(host).connect(at, { timeout: 1000 }));
@@ -82,7 +82,7 @@ describe("an overloaded RPC server", () => {
   }
   const errorOf = async (stream: ByteStream) => (await readResponse(new ValueReader(stream)))?.error;
 
-  for (const method of ["Session.Get", "Session.Renew", "Status.Ping", "Status.RaftStats"])
+  for (const method of ["Session.Renew", "Status.Ping", "Status.RaftStats"])
     it(`an overloaded RPC server handles ${method} before the earlier calls of the same client`, async () => {
       const { handled, call, run } = await overloaded();
       await run(4000);

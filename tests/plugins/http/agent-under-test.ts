@@ -227,8 +227,9 @@ function createStore({ catalog, shared, clock, apply, isLeading }: StoreParts): 
       check(options);
       return apply(command);
     },
-    async renewSession(id) {
-      return catalog.evaluate<"session">({ kind: "session", id }).result !== undefined;
+    async renewSession(id, options = {}) {
+      check(options);
+      return catalog.evaluate<"session">({ kind: "session", id }).result;
     },
   };
 }

@@ -1,7 +1,7 @@
 /** The options of /v1/session/ that the recordings in tests/cases/http lack. */
 import type { StoreApi } from "../../../core/api/store.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { checkFields, registration, sessionFields } from "../../support/registration.ts";
+import { checkFields, registration } from "../../support/registration.ts";
 import { createAgentUnderTest } from "./agent-under-test.ts";
 import { send } from "./support.ts";
 
@@ -62,21 +62,20 @@ describe("/v1/session/", () => {
     assert.equal(await create({ TTL: "1s" }, "?dc=dc2"), "of dc2");
   });
 
-  it("a renewal is 404 if the leader refuses it or the session cannot be read", async () => {
+  it("a renewal is 404 if the leader refuses it", async () => {
     const { create, put, replace } = await start();
-    for (const [id, isRenewed] of [
-      [await create({}), false],
-      [sessionFields(1).id, true],
-    ] as const) {
-      replace({ renewSession: async () => isRenewed });
-      assert.equal((await put(`renew/${id}`)).status, 404);
-    }
+    const id = await create({});
+    replace({ renewSession: async () => undefined });
+    assert.equal((await put(`renew/${id}`)).status, 404);
   });
 
-  it("a renewal reads its session from the leader, with the caller's token", async () => {
+  it("a renewal by HTTP is one call, with the caller's token", async () => {
     const { put, replace } = await start();
-    replace({ read: (_query, { consistency, token }) => Promise.reject(new Error(`${consistency} as ${token}`)) });
-    assert.equal(await (await put("renew/id?token=T")).text(), "default as T");
+    replace({
+      read: () => assert.fail(),
+      renewSession: (id, options) => Promise.reject(new Error(`${id} as ${options?.token}`)),
+    });
+    assert.equal(await (await put("renew/id?token=T")).text(), "id as T");
   });
 
   it("each write of a session refuses a namespace", async () => {

@@ -157,7 +157,8 @@ describe("the permissions of commands", () => {
 
   it("a denied renewal names the session's node only to a token that may read the session", async () => {
     const renew = (rules: string, id = uuid) => fixtureWith(rules).aclStore.renewSession(id, { token: "t" });
-    assert.deepEqual([await renew("session:n1:write"), await renew("", uuid.replace("1", "2"))], [true, false]);
+    assert.equal((await renew("session:n1:write"))?.id, uuid);
+    assert.equal(await renew("", uuid.replace("1", "2")), undefined);
     await assert.rejects(renew("session:n1:read"), /'session:write' on "n1"$/);
     await assert.rejects(renew(""), /'session:write'$/);
   });

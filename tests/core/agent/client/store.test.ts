@@ -277,9 +277,9 @@ describe("a client agent's store", () => {
     });
     const id = created.kind === "session" ? created.id : "";
     assert.equal(served.catalog.evaluate<"session">({ kind: "session", id }).result?.lockDelay, 15_000);
-    assert.equal(await settle(store.renewSession(id)), true);
+    assert.equal((await settle(store.renewSession(id)))?.id, id);
     assert.deepEqual(await write({ kind: "sessionDestroy", id, now: 0 }), { kind: "done" });
-    assert.equal(await settle(store.renewSession(id)), false);
+    assert.equal(await settle(store.renewSession(id)), undefined);
   });
 
   it("a client agent's store forwards transactions and returns their results or errors", async () => {

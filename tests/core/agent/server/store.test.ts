@@ -19,6 +19,7 @@ import { utf8 } from "../../../../core/values/bytes.ts";
 import { noLag } from "../../../support/current-server.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";
+import { sessionFields } from "../../../support/registration.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
 const barrier = { kind: "barrier" } as const;
@@ -157,6 +158,7 @@ describe("a request for another datacenter", () => {
 });
 
 describe("a leader's renewal of a session", () => {
+  const session = sessionFields(1);
   const leader = (leaseValid: boolean, readIndex: () => Promise<number>) => {
     const clock = new VirtualClock();
     const renewed: string[] = [];
@@ -166,6 +168,7 @@ describe("a leader's renewal of a session", () => {
       isNew: () => false,
       clock,
       raft: group as unknown as ServerStoreOptions["raft"],
+      catalog: { evaluate: () => ({ result: session }) },
       sessions: { renew: (id: string) => renewed.push(id) > 0 },
       currentConfig,
       metrics: new RequestAndApplyMetrics(noMetrics),
@@ -175,7 +178,7 @@ describe("a leader's renewal of a session", () => {
 
   it("the leader renews a session without a quorum check while its lease is valid", async () => {
     const { renewed, store } = leader(true, () => Promise.reject(new Error("nobody need be asked")));
-    assert.equal(await store.renewSession("s"), true);
+    assert.equal(await store.renewSession("s"), session);
     assert.deepEqual(renewed, ["s"]);
   });
 
@@ -186,7 +189,7 @@ describe("a leader's renewal of a session", () => {
     await settle();
     assert.deepEqual([kept.done, renewed], [false, []]);
     respond(7);
-    assert.equal(await kept.promise, true);
+    assert.equal(await kept.promise, session);
     assert.deepEqual(renewed, ["s"]);
   });
 
@@ -583,7 +586,7 @@ describe("cancellation of a request that waits for a leader", () => {
     ["a read", 1000, (store, cancel) => store.read<"kvGet">(query, { consistency: "consistent", cancel })],
     ["a shared read", 1000, (store, cancel) => store.readShared(request, { minIndex: 0, wait: 0, cancel })],
     ["a write", 1000, (store, cancel) => store.write(barrier, { cancel })],
-    ["a session renewal", 1000, (store, cancel) => store.renewSession("s", { cancel })],
+    ["a session renewal", 1000, (store, cancel) => store.renewSession(sessionFields(1).id, { cancel })],
     ["a blocking query", 0, (store, cancel) => store.readShared(request, { minIndex: 5, wait: 1000, cancel })],
   ];
   for (const [what, grace, act] of acts)
@@ -636,6 +639,7 @@ describe("requests between servers", () => {
       { kind: "write", command: encode(barrier) },
       { kind: "writePiece", id: 3, number: 0, piece: utf8("part") },
       { kind: "readIndex", consistent: true },
+      { kind: "readIndex", consistent: false, isForAcls: true },
       { kind: "renewSession", id: "x" },
       { kind: "claim", servers: ["a", "b"] },
       { kind: "bootstrap", message: { kind: "enroll", attempt } },
