@@ -243,9 +243,12 @@ class Scheduler {
   }
 
   get backlogSince(): Millis {
-    this.#forgetArrivals();
-    const [oldest] = this.#arrivals;
-    return oldest?.at ?? Number.POSITIVE_INFINITY;
+    const now = this.#clock.monotonic();
+    for (const arrival of this.#arrivals) {
+      if (isPending(arrival, now)) return arrival.at;
+      this.#arrivals.delete(arrival);
+    }
+    return Number.POSITIVE_INFINITY;
   }
 
   mustWait(queue: Queue): boolean {
@@ -298,10 +301,7 @@ class Scheduler {
 
   #forgetArrivals(): void {
     const now = this.#clock.monotonic();
-    for (const arrival of this.#arrivals) {
-      if (arrival.tasks > 0 || arrival.expiresAt > now) return;
-      this.#arrivals.delete(arrival);
-    }
+    for (const arrival of this.#arrivals) if (!isPending(arrival, now)) this.#arrivals.delete(arrival);
   }
 
   /**
@@ -399,6 +399,10 @@ class Scheduler {
     this.#slice = undefined;
     this.planSlice(slice.turns);
   }
+}
+
+function isPending({ tasks, expiresAt }: Arrival, now: Millis): boolean {
+  return tasks > 0 || expiresAt > now;
 }
 
 function throttledUntil({ options }: Queue): Millis {
