@@ -132,11 +132,12 @@ export function decodeSessionOp(fields: Fields): SessionOp {
 
 // ---- Session.Renew
 
-/** The result is undefined if there is no such session. */
+/**
+ * The result is undefined if there is no such session. A renewal is idempotent, so a client agent
+ * repeats it at another server, like a read.
+ */
 export function renewSessionCall(id: string): Call<SessionRecord | undefined> {
-  const call = readCall("Session.Renew", encodeId(id), (reply) => decodeFound(new Fields(reply)));
-  // The call carries the options of a read, but a client sends it only once, like any write.
-  return { ...call, repeatable: false };
+  return readCall("Session.Renew", encodeId(id), (reply) => decodeFound(new Fields(reply)));
 }
 
 async function renew({ store }: SessionHandlerContext, args: Fields, call: RpcCall): Promise<Struct> {

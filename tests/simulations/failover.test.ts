@@ -192,6 +192,28 @@ describe("a pending write", () => {
   });
 });
 
+describe("the renewal of a session during a fault", () => {
+  for (const fault of ["power", "process"] as const)
+    simulated(`a busy client agent renews a session within 1.5 s after its server loses its ${fault}`, async (cluster) => {
+      const { world, leader, client } = cluster;
+      const session = await createSession(client.agent, "c1", "10s");
+      leader.host.crash(fault);
+      const renewal = client.agent.store.renewSession(session);
+      await assertWithin(world, 1500, renewal);
+      assert.equal((await renewal)?.id, session);
+    });
+
+  simulated("a leader with a slow disk does not renew a session whose end its followers have committed", async (cluster) => {
+    const { world, leader, client } = cluster;
+    const session = await createSession(client.agent, "c1", "10s");
+    leader.host.disk.faults.stalledUntil = world.now + 900;
+    const destroyed = leader.agent.store.write({ kind: "sessionDestroy", id: session, now: 0 });
+    await sleep(world, 400);
+    assert.equal(await leader.agent.store.renewSession(session), undefined);
+    await destroyed;
+  });
+});
+
 describe("a slow network between the servers", () => {
   simulated("reads and renewals do not wait behind large writes on a slow network", async (cluster) => {
     const { world, leader, follower, client } = cluster;

@@ -396,9 +396,9 @@ export class ServerStore implements StoreApi {
    * no lease for the rest of its term.
    */
   async #renewHere(id: string): Promise<boolean> {
-    const { sessions, raft, clock, metrics, isNew } = this.#options;
-    if (isNew()) throw noLeader();
-    if (!raft.leaseValid()) await raft.readIndex();
+    const { sessions, raft, clock, metrics } = this.#options;
+    // The followers may have committed the end of the session before this server has applied it.
+    await raft.whenApplied(await this.#readBarrier.readIndex(false), readTimeout);
     const begun = clock.monotonic();
     const renewed = sessions.renew(id);
     metrics.renew.observe(clock.monotonic() - begun);

@@ -162,7 +162,13 @@ describe("a leader's renewal of a session", () => {
   const leader = (leaseValid: boolean, readIndex: () => Promise<number>) => {
     const clock = new VirtualClock();
     const renewed: string[] = [];
-    const group = { isLeader: () => true, leader: () => "self", leaseValid: () => leaseValid, readIndex };
+    const group = {
+      isLeader: () => true,
+      leader: () => "self",
+      leaseValid: () => leaseValid,
+      readIndex,
+      whenApplied: async () => {},
+    };
     const store = new ServerStore({
       budget: { admit: (command: Command) => command },
       isNew: () => false,
