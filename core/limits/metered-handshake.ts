@@ -5,7 +5,6 @@
  * piece waits for a turn of the scheduler, which measures it.
  */
 import { AgentError } from "../errors/errors.ts";
-import type { Clock } from "../ports/clock.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import { CancelSource } from "../time/cancel-source.ts";
 import type { Millis } from "../types/ids.ts";
@@ -19,10 +18,16 @@ const handshakeCost: Millis = 2;
 const handshakeBytesMax = 16 * 1024;
 /** So many bytes of KeyUpdate messages take a few milliseconds. */
 const pieceBytesMax = 4096;
-/** How much time the input of a public listener's client may take before it counts as a flood. */
-const burstTimeMax: Millis = 100;
-/** A burst ends when the sender has been silent for this long, or with a short chunk. */
-const burstGapMin: Millis = 100;
+/**
+ * After the handshake, the client of a public listener may send this many bytes for each byte of
+ * plaintext. A record with only an HTTP/2 WINDOW_UPDATE, which has 13 bytes, takes up to 42.
+ */
+const bytesPerPlaintextByteMax = 4;
+/**
+ * What such a client may send before it has produced any plaintext. This holds a typical request.
+ * It must stay small, because every new connection gets it.
+ */
+const initialCreditBytes = 1024;
 
 const connectionClosed = new AgentError("connection-closed", { message: "EOF" });
 
@@ -37,9 +42,9 @@ export interface MeteringOptions {
   readonly caller: UnauthenticatedCaller;
   /**
    * For a listener that serves callers without a credential. After the handshake, their input waits
-   * in `queue` instead of being throttled, unless it is a flood.
+   * in this queue instead of being throttled, as long as it produces plaintext in proportion.
    */
-  readonly publicListener?: { readonly clock: Clock; readonly queue: WorkQueue } | undefined;
+  readonly publicQueue?: WorkQueue | undefined;
 }
 
 /**
@@ -72,8 +77,8 @@ class MeteredStream implements ByteStream {
   /** Undefined after the handshake. */
   #handshakeBytesLeft: number | undefined = handshakeBytesMax;
   #whenHandshakeEnds: (() => void) | undefined;
-  /** The time that queued input has taken since the sender last paused. */
-  #burstTime: Millis = 0;
+  /** How much more input the plaintext so far justifies. Input beyond that is throttled. */
+  #creditBytes = initialCreditBytes;
 
   constructor(stream: ByteStream, options: MeteringOptions) {
     this.local = stream.local;
@@ -88,6 +93,10 @@ class MeteredStream implements ByteStream {
     this.#whenHandshakeEnds?.();
   }
 
+  onPlaintext(length: number): void {
+    this.#creditBytes += length * bytesPerPlaintextByteMax;
+  }
+
   read(): Promise<Bytes | undefined> {
     return this.#held === undefined && this.#hasCredential ? this.#stream.read() : this.#readPiece();
   }
@@ -97,29 +106,20 @@ class MeteredStream implements ByteStream {
   }
 
   async #readPiece(): Promise<Bytes | undefined> {
-    const chunk = this.#held ?? (await this.#readChunk());
+    const chunk = this.#held ?? (await this.#stream.read());
     this.#held = undefined;
     if (chunk === undefined || this.#hasCredential) return chunk;
 
     if (this.#handshakeBytesLeft === 0) await this.#handshakeEnd();
-    await this.#turn();
 
     const length = Math.min(chunk.length, pieceBytesMax, this.#handshakeBytesLeft ?? pieceBytesMax);
-    if (this.#handshakeBytesLeft !== undefined) this.#handshakeBytesLeft -= length;
+    if (this.#handshakeBytesLeft === undefined) this.#creditBytes -= length;
+    else this.#handshakeBytesLeft -= length;
+    await this.#turn();
+
     if (length === chunk.length) return chunk;
     this.#held = chunk.subarray(length);
     return chunk.subarray(0, length);
-  }
-
-  async #readChunk(): Promise<Bytes | undefined> {
-    const clock = this.#options.publicListener?.clock;
-    if (clock === undefined) return this.#stream.read();
-
-    const begun = clock.monotonic();
-    const chunk = await this.#stream.read();
-    const hasPaused = clock.monotonic() - begun >= burstGapMin;
-    if (hasPaused || (chunk !== undefined && chunk.length < pieceBytesMax)) this.#burstTime = 0;
-    return chunk;
   }
 
   #handshakeEnd(): Promise<void> {
@@ -129,17 +129,11 @@ class MeteredStream implements ByteStream {
   }
 
   #turn(): Promise<void> | undefined {
-    const { caller, publicListener } = this.#options;
-    const publicQueue = publicListener?.queue;
+    const { caller, publicQueue } = this.#options;
     const cancel = this.#aborted;
-    const isThrottled = publicQueue === undefined || this.#handshakeBytesLeft !== undefined || this.#burstTime > burstTimeMax;
+    const isThrottled = publicQueue === undefined || this.#handshakeBytesLeft !== undefined || this.#creditBytes < 0;
     if (isThrottled) return caller.nextTurn(cancel);
-    if (!publicQueue.mustWait()) return undefined;
-
-    const onEnd = (time: Millis): void => {
-      this.#burstTime += time;
-    };
-    return publicQueue.next(this.remote.host, { cancel, onEnd });
+    return publicQueue.mustWait() ? publicQueue.next(this.remote.host, { cancel }) : undefined;
   }
 
   write(chunk: Bytes): boolean {

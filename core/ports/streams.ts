@@ -70,6 +70,8 @@ export interface ByteStream {
   readonly remote: Address;
   /** @unstable Set on an accepted connection. Charge it with the memory that the peer uses. */
   readonly account?: ConnectionAccount | undefined;
+  /** @unstable TLS on top of this stream calls it with the length of each chunk that it decrypts. */
+  onPlaintext?(length: number): void;
   /**
    * The next bytes, or undefined at the end. Only one read at a time. A caller that does not read
    * slows the sender down (backpressure). Rejects after an abort.

@@ -96,9 +96,8 @@ export class TcpConnections {
   }
 
   #handshake(accepted: ByteStream, secure: Secure): Promise<ByteStream> {
-    const publicListener = { clock: this.#service.clock, queue: this.#turns };
     return this.#handshakeQueues.admit(handshakeOf(accepted), (caller) =>
-      meteredHandshake(accepted, { caller, publicListener }, secure),
+      meteredHandshake(accepted, { caller, publicQueue: this.#turns }, secure),
     );
   }
 

@@ -82,6 +82,27 @@ export function tlsContract(subject: Subject<"streams" | "tls">): void {
       },
     );
 
+    claim(subject, "tls.wrap reports the length of all plaintext to the stream below it, and loses none", async () => {
+      const { near, far, listener } = await pair(subject);
+      let plaintextBytes = 0;
+      const onPlaintext = (length: number): void => {
+        plaintextBytes += length;
+      };
+      const send = async (): Promise<void> => {
+        const secureNear = await tls.wrap(near, "client", tlsOptions("client", { timeout: ample }));
+        secureNear.write(pattern(200_000));
+        await secureNear.closeWrite();
+      };
+      const receive = async (): Promise<Uint8Array> => {
+        const below = { ...withFront(far, (await far.read()) ?? new Uint8Array(0)), onPlaintext };
+        return readAll(await tls.wrap(below, "server", tlsOptions("server", { timeout: ample })));
+      };
+
+      const [received] = await Promise.all([receive(), send()]);
+      assert.deepEqual([received, plaintextBytes], [pattern(200_000), 200_000]);
+      await listener.close();
+    });
+
     claim(subject, "a verifying TLS server rejects a client with no certificate or one from another CA", async () => {
       for (const who of ["nobody", "outsider"] as const) {
         const { near, far, listener } = await pair(subject);

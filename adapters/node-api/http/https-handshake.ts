@@ -74,8 +74,7 @@ export class HttpsHandshakes {
       return await this.#queues[options.verifyPeer ? "verified" : "public"].admit(handshakeOf(stream), async (caller) => {
         const runHandshake = (over: ByteStream) =>
           handshake(clock, over, "server", { protocols: protocolsOf(options), ...options });
-        const publicListener = { clock, queue: this.#inputQueue };
-        const secured = await meteredHandshake(stream, { caller, publicListener }, runHandshake);
+        const secured = await meteredHandshake(stream, { caller, publicQueue: this.#inputQueue }, runHandshake);
         if (options.verifyPeer) {
           caller.authenticate();
           account.verify();

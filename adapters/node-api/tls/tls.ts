@@ -98,6 +98,8 @@ export async function handshake(
     socket.allowHalfOpen = true;
     socket.pause();
     secured = socket;
+    // A listener does not resume a socket that was paused explicitly.
+    if (stream.onPlaintext !== undefined) socket.on("data", (chunk: Uint8Array) => stream.onPlaintext?.(chunk.length));
     socket.once("close", () => dependencies.destroy());
     if (options.endsWithoutAlert) endWithoutAlert(socket, dependencies);
     demandSuite(socket, options);

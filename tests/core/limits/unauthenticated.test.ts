@@ -88,10 +88,24 @@ describe("metered TLS", () => {
     const clock = eventLoopClock();
     const logged = new Set<unknown>();
     const queues = new UnauthenticatedQueues(clock, 0.2, { log: (_, { client }) => logged.add(client).size > 0 });
-    const publicListener = isPublic ? { clock, queue: new WorkQueue(clock, "normal") } : undefined;
+    const publicQueue = isPublic ? new WorkQueue(clock, "normal") : undefined;
 
-    /** Each KiB of the peer's takes TLS 1 ms. The handshake ends after `handshakeBytes`. */
-    function connect(host: string, { chunkBytes = 65_536, chunks = 1000, gap = 0, handshakeBytes = 0, isMember = false } = {}) {
+    /**
+     * Each KiB of the peer's takes TLS 1 ms. The handshake ends after `handshakeBytes`. After it,
+     * each record of `recordBytes` produces `plaintextBytes` once it is complete.
+     */
+    function connect(
+      host: string,
+      {
+        chunkBytes = 65_536,
+        chunks = 1000,
+        gap = 0,
+        handshakeBytes = 0,
+        recordBytes = 1024,
+        plaintextBytes = 0,
+        isMember = false,
+      } = {},
+    ) {
       const peer = { bytes: 0, largestPiece: 0, hasFailed: false, account: { isVerified: false }, endHandshake: () => {} };
       let chunksLeft = chunks;
       const read = async () => {
@@ -103,11 +117,13 @@ describe("metered TLS", () => {
         peer.hasFailed = true;
       };
       const decrypt = async (metered: ByteStream): Promise<void> => {
+        let recordEnd = handshakeBytes + recordBytes;
         for (let piece = await metered.read(); piece !== undefined; piece = await metered.read()) {
           clock.skip(piece.length / 1024);
           peer.bytes += piece.length;
           peer.largestPiece = Math.max(peer.largestPiece, piece.length);
           if (peer.bytes >= handshakeBytes) peer.endHandshake();
+          for (; recordEnd <= peer.bytes; recordEnd += recordBytes) metered.onPlaintext?.(plaintextBytes);
         }
       };
       const handshake = (metered: ByteStream) =>
@@ -117,7 +133,7 @@ describe("metered TLS", () => {
         });
       queues
         .admit({ source: host, estimate: 2 }, async (caller) => {
-          await meteredHandshake(stream, { caller, publicListener }, handshake);
+          await meteredHandshake(stream, { caller, publicQueue }, handshake);
           if (isMember) caller.authenticate();
         })
         .catch(fail);
@@ -155,21 +171,51 @@ describe("metered TLS", () => {
       assert.deepEqual([...logged], ["10.0.0.9"]);
     });
 
-  it("a public TLS listener does not throttle the small requests of an anonymous client", async () => {
+  const floods = {
+    "small chunks without plaintext": { chunkBytes: 512 },
+    "small chunks with a few bytes of plaintext": { chunkBytes: 512, recordBytes: 512, plaintextBytes: 16 },
+    "records with one byte of plaintext each": { recordBytes: 23, plaintextBytes: 1 },
+  };
+  for (const [name, flood] of Object.entries(floods))
+    it(`a public TLS listener throttles a flood of ${name}, and logs its address`, async () => {
+      const { clock, logged, connect } = listener({ isPublic: true });
+      const peer = connect("10.0.0.9", { ...flood, chunks: 20_000 });
+      await clock.advance(2000);
+      assert.ok(peer.bytes / 1024 < 850, `${peer.bytes / 1024} ms`);
+      assert.deepEqual([...logged], ["10.0.0.9"]);
+    });
+
+  it("a public TLS listener throttles a flood that is spread over short connections, and logs its address", async () => {
     const { clock, logged, connect } = listener({ isPublic: true });
-    const peer = connect("a", { chunkBytes: 1024, chunks: 2000 });
+    const peers = Array.from({ length: 200 }, () => connect("10.0.0.9", { chunkBytes: 1024, chunks: 16 }));
     await clock.advance(2000);
-    assert.deepEqual([peer.bytes, logged.size], [2000 * 1024, 0]);
+    const time = peers.reduce((sum, peer) => sum + peer.bytes / 1024, 0);
+    assert.ok(time < 1000, `${time} ms`);
+    assert.deepEqual([...logged], ["10.0.0.9"]);
   });
 
-  it("a public TLS listener does not add up the large requests of a client that pauses between them", async () => {
+  const ordinaryInput = {
+    "small requests": { chunkBytes: 128, recordBytes: 128, plaintextBytes: 106 },
+    "large requests": { chunkBytes: 64_000, recordBytes: 16_000, plaintextBytes: 15_978 },
+    "HTTP/2 window updates": { chunkBytes: 42, recordBytes: 42, plaintextBytes: 13 },
+  };
+  for (const [name, input] of Object.entries(ordinaryInput))
+    it(`a public TLS listener does not throttle the ${name} of an anonymous client`, async () => {
+      const { clock, logged, connect } = listener({ isPublic: true });
+      const chunks = Math.ceil((1000 * 1024) / input.chunkBytes);
+      const peer = connect("a", { ...input, chunks });
+      await clock.advance(1100);
+      assert.deepEqual([peer.bytes, logged.size], [chunks * input.chunkBytes, 0]);
+    });
+
+  it("a public TLS listener reads the large requests of a connected client while others use up the share", async () => {
     const { clock, queues, connect } = listener({ isPublic: true });
-    const peer = connect("a", { chunks: 10, gap: 1000 });
+    const peer = connect("a", { ...ordinaryInput["large requests"], chunks: 10, gap: 1000 });
     await clock.advance(8000);
     // These use up the share, so input that counts against it would be delayed.
     for (let at = 0; at < 200; at++) void queues.admit({ source: `x${at}`, estimate: 200 }, async () => {}).catch(() => {});
     await clock.advance(3000);
-    assert.deepEqual([peer.bytes, peer.hasFailed], [10 * 65_536, false]);
+    assert.deepEqual([peer.bytes, peer.hasFailed], [10 * 64_000, false]);
   });
 
   it("a TLS listener stops metering a connection that has shown a certificate or a token", async () => {
