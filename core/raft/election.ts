@@ -57,6 +57,19 @@ export function onLastLeaderAlive(raft: RaftState): void {
   raft.adaptiveTimeout?.onSilenceEnded(raft.now, raft.now - raft.leaderContact);
 }
 
+/**
+ * Called at the start. If all servers have restarted, there is no leader to wait for, so the
+ * shortest timeout applies. If there is a leader, the other voters refuse the pre-vote.
+ */
+export function drawFirstElectionDeadline(raft: RaftState): void {
+  const { adaptiveTimeout, timing, now } = raft;
+  raft.drawElectionDeadline();
+  if (adaptiveTimeout === undefined) return;
+
+  const heartbeatTimeouts = (raft.electionDeadline - now) / timing.heartbeat;
+  raft.electionDeadline = now + heartbeatTimeouts * adaptiveTimeout.min;
+}
+
 /** Called when the election timeout has run out. */
 export function onElectionTimeout(raft: RaftState): void {
   if (raft.diskStalled || !raft.mayCampaign) {

@@ -43,6 +43,7 @@ import {
   takeWrite,
 } from "./disk.ts";
 import {
+  drawFirstElectionDeadline,
   hasLeaderResigned,
   mayConsiderVoteRequest,
   onElectionTimeout,
@@ -176,7 +177,7 @@ export class RaftMachine implements Machine<RaftInput> {
     if (this.#raft.term < since) this.#raft.changeHardState(since, undefined);
     const untouched = restored.entries.length === 0 && snapshot === undefined;
     if (options.bootstrap !== undefined && untouched) this.#bootstrap(options.bootstrap);
-    this.#raft.drawElectionDeadline();
+    drawFirstElectionDeadline(this.#raft);
     // The survivors of a lost cluster may agree on a log without some committed entries.
     if (options.recovered === undefined) this.#raft.committedBefore = restored.committed ?? 0;
     if (restored.cannotWrite === true) enterCannotWriteState(this.#raft);

@@ -192,6 +192,28 @@ describe("a pending write", () => {
   });
 });
 
+describe("servers that restart", () => {
+  async function restart({ datacenter }: Cluster, { host, agent }: Machine): Promise<Machine> {
+    host.crash("process");
+    host.restart();
+    return datacenter.start(host, agent.config.nodeName, { bootstrap_expect: 3 });
+  }
+
+  simulated("writes resume within 2 s after all servers have restarted", async (cluster) => {
+    const restarted = await Promise.all(cluster.datacenter.servers.map((server) => restart(cluster, server)));
+    await assertWithin(cluster.world, 2 * second, Promise.all(restarted.map(({ agent }) => put(agent, "k", "v"))));
+  });
+
+  simulated("a restarted follower that cannot reach the leader causes no election", async (cluster) => {
+    const { world, leader, follower } = cluster;
+    const ends = [leader.host.address, follower.host.address];
+    world.network.faults.cut = (from, to) => ends.includes(from) && ends.includes(to);
+    await restart(cluster, follower);
+    await sleep(world, 15 * second);
+    assert.deepEqual(linesWith(cluster, "election won"), []);
+  });
+});
+
 describe("the renewal of a session during a fault", () => {
   for (const fault of ["power", "process"] as const)
     simulated(`a busy client agent renews a session within 1.5 s after its server loses its ${fault}`, async (cluster) => {
