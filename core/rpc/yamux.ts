@@ -20,7 +20,7 @@ import { Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
 import { AgentError, assert } from "../errors/errors.ts";
 import { sharedQueueOf, type WorkQueue } from "../limits/scheduler.ts";
-import { type Clock, pauseAwareClock, runSoon, type Timer } from "../ports/clock.ts";
+import { type Clock, pauseAwareClock, type Timer } from "../ports/clock.ts";
 import type { Address } from "../ports/net.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import { Fifo } from "../structures/fifo.ts";
@@ -51,6 +51,8 @@ const frameOverheadBytes = 256;
 const controlBytesMax = 64 * 1024;
 /** So many bytes of frames are handled at once while the thread is not busy. */
 const unscheduledBytesMax = 2048;
+/** Most calls finish within this time. Consul opens at most 256 unacknowledged streams. */
+const ackDelayMax: Millis = 10;
 const keepAliveInterval: Millis = 30_000;
 /** Keep-alives are sent at multiples of this time, so that thousands need few wake-ups. */
 const keepAliveAlignment: Millis = 1000;
@@ -91,6 +93,7 @@ export class YamuxSession {
   #pingValue = 0;
   #pingDeadline: Timer | undefined;
   #keepAlive: Timer | undefined;
+  #ackTimer: Timer | undefined;
   /** Set while the connection accepts no more data. Resolves when it does again. */
   #blocked: Promise<void> | undefined;
   #controlBytes = 0;
@@ -149,6 +152,7 @@ export class YamuxSession {
     if (this.#closed.aborted) return;
     this.#closed.abort(reason);
     this.#keepAlive?.cancel();
+    this.#ackTimer?.cancel();
     this.#pingDeadline?.cancel();
     for (const stream of this.#streams.values()) stream.fail(reason);
     this.#streams.clear();
@@ -258,16 +262,18 @@ export class YamuxSession {
   }
 
   /**
-   * Delays the acknowledgement until the next frame is sent, or until the event loop's next
-   * iteration. A write of its own would cost a TLS record and a system call.
+   * Delays the acknowledgement until the next frame is sent, which is usually the response. A write
+   * of its own would cost a TLS record and a system call.
    */
   #acknowledge(id: number): void {
-    if (this.#unsentAcks.length === 0) runSoon(this.#options.clock, () => this.#sendAcks());
+    this.#ackTimer ??= this.#options.clock.after(ackDelayMax, () => this.#send(this.#takeAcks(), true));
     this.#unsentAcks.push(frame(frameType.windowUpdate, flag.ack, id, 0));
   }
 
-  #sendAcks(): void {
-    if (this.#unsentAcks.length > 0) this.#send(concat(this.#unsentAcks.splice(0)), true);
+  #takeAcks(): Bytes {
+    this.#ackTimer?.cancel();
+    this.#ackTimer = undefined;
+    return concat(this.#unsentAcks.splice(0));
   }
 
   #link(): Link {
@@ -305,7 +311,7 @@ export class YamuxSession {
 
   #send(bytes: Bytes, isControl: boolean): void {
     if (this.#closed.aborted) return;
-    const output = this.#unsentAcks.length === 0 ? bytes : concat([...this.#unsentAcks.splice(0), bytes]);
+    const output = this.#unsentAcks.length === 0 ? bytes : concat([this.#takeAcks(), bytes]);
     const taken = this.#dependencies.write(output);
     if (isControl && this.#blocked !== undefined) this.#controlBytes += output.length;
     if (!taken && this.#blocked === undefined) this.#blocked = this.#waitForTransport();
@@ -327,10 +333,13 @@ export class YamuxSession {
   }
 
   #armKeepAlive(): void {
-    const { clock } = this.#options;
+    const { clock, side } = this.#options;
     const delay = keepAliveInterval - (clock.monotonic() % keepAliveAlignment);
+    const receivedBefore = this.bytesReceived;
     this.#keepAlive = clock.after(delay, () => {
-      if (this.#pingDeadline === undefined) this.#ping();
+      // A server has thousands of sessions, and only needs to free those of clients that are gone.
+      const isKnownAlive = side === "server" && this.bytesReceived > receivedBefore;
+      if (!isKnownAlive && this.#pingDeadline === undefined) this.#ping();
       this.#armKeepAlive();
     });
   }

@@ -93,9 +93,9 @@ describe("yamux", () => {
   it("yamux accepts a stream opening recorded from Consul and acknowledges it with the same bytes as Consul", async () => {
     const [opening] = vectors(/108-rpc-yamux-open-c/);
     const accepted: YamuxStream[] = [];
-    const { near, written } = bare("server", (stream) => accepted.push(stream));
+    const { world, near, written } = bare("server", (stream) => accepted.push(stream));
     near.write(bytesOf(opening?.hex as string).subarray(1));
-    await settled();
+    await world.pass(11);
     assert.equal(accepted.length, 1);
     assert.equal(written(), "000100020000000100000000");
     assert.match(text((await accepted[0]?.read()) as Bytes), /Catalog\.NodeServiceList/);
@@ -229,14 +229,14 @@ describe("yamux", () => {
   it("yamux acknowledges streams that open together in one write, also if they get no response", async () => {
     const { world, near, writes } = bare("server", () => {});
     near.write(bytesOf(twoOpenings));
-    await world.pass(1);
+    await world.pass(11);
     assert.deepEqual(writes(), [twoAcks]);
   });
 
-  it("yamux sends a stream's acknowledgement in one write with an immediate response", async () => {
-    const { world, near, writes } = bare("server", (stream) => stream.write(utf8("a")));
+  it("yamux sends a stream's acknowledgement in one write with a response that takes 5 ms", async () => {
+    const { world, near, writes } = bare("server", (stream) => world.clock.after(5, () => stream.write(utf8("a"))));
     near.write(bytesOf("000100010000000100000000"));
-    await world.pass(1);
+    await world.pass(20);
     assert.deepEqual(writes(), ["000100020000000100000000" + "00000000000000010000000161"]);
   });
 
@@ -252,6 +252,16 @@ describe("yamux", () => {
     }
     await world.pass(31_000);
     assert.deepEqual(sentAt, [30_000, 30_000, 30_000]);
+  });
+
+  it("a yamux server pings a client only after an interval of silence, and closes the session within 70 s", async () => {
+    const { world, session, near, writes } = bare("server");
+    near.write(bytesOf("000200020000000000000007"));
+    await world.pass(59_000);
+    assert.deepEqual(writes(), []);
+    await world.pass(11_000);
+    assert.deepEqual(writes(), ["000200010000000000000001"]);
+    assert.match(String(session.closed.reason), /keepalive timeout/);
   });
 
   it("yamux ends the session only when a keepalive gets no response within 10 s", async () => {
