@@ -161,7 +161,7 @@ export const mutations: readonly Mutation[] = [
     "core/catalog/query/changes.ts",
     "after.position === undefined ? after.index : after.index - 1",
     "after.index",
-    { profile: "turbulent" },
+    { profile: "mixed" },
   ),
   one("resume after half a state", "core/catalog/query/changes.ts", 'id: "state", index, time', "id: String(index), index, time"),
   one("tell changes kind by kind", "core/catalog/query/changes.ts", "isBefore(other.item[0], first.item[0])", "false"),
@@ -270,7 +270,7 @@ export const mutations: readonly Mutation[] = [
     "tests/simulator/group/replica.ts",
     "const index = this.machine.appliedIndex;\n    const record",
     "const index = this.machine.commitIndex;\n    const record",
-    { profile: "mixed" },
+    { profile: "turbulent" },
   ),
   one(
     "forget a session's locks",

@@ -331,8 +331,11 @@ export class Ledger {
     );
   }
 
-  /** A server answers a stale read from its state at `index`, in this life of it. */
-  readStale(id: NodeId, bootId: number, key: string, index: LogIndex, record: KvRecord | undefined): void {
+  /**
+   * A server answers a stale read from its state at `index`, in this life of it. All keys are
+   * checked, because the one that was read has seldom changed at that moment.
+   */
+  readStale(id: NodeId, bootId: number, index: LogIndex, recordOf: (key: string) => KvRecord | undefined): void {
     const promised = this.#of(id);
     const before = promised.staleBootId === bootId ? promised.staleIndex : 0;
     promised.staleBootId = bootId;
@@ -342,11 +345,12 @@ export class Ledger {
       "stale reads do not go back",
       () => `${id} answers a stale read from index ${index}, it had answered one from ${before}`,
     );
-    check(
-      this.#naive.was(key, index, record),
-      "a stale read is an earlier state",
-      () => `${id} answers a stale read of ${key} with what it was not at ${index}`,
-    );
+    for (const key of this.#naive.keys())
+      check(
+        this.#naive.was(key, index, recordOf(key)),
+        "a stale read is an earlier state",
+        () => `${id} answers a stale read of ${key} with what it was not at ${index}`,
+      );
   }
 
   #of(id: NodeId): Promises {

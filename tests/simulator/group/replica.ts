@@ -420,7 +420,7 @@ export class Replica {
     const { group, id, bootId } = this.#options;
     const index = this.machine.appliedIndex;
     const record = this.#value(key);
-    group.ledger.readStale(id, bootId, key, index, record);
+    group.ledger.readStale(id, bootId, index, (checked) => this.#value(checked));
     this.#happened(happened.readStale, index, 0, () => `answers a stale read of ${key}`);
     reply({ kind: "value", record });
   }
