@@ -397,8 +397,14 @@ export class ServerStore implements StoreApi {
    */
   async #renewHere(id: string): Promise<boolean> {
     const { sessions, raft, clock, metrics } = this.#options;
+    const index = await this.#readBarrier.readIndex(false);
     // The followers may have committed the end of the session before this server has applied it.
-    await raft.whenApplied(await this.#readBarrier.readIndex(false), readTimeout);
+    // The session must not expire during that wait.
+    if (raft.appliedIndex < index) {
+      sessions.renew(id);
+      await raft.whenApplied(index, readTimeout);
+    }
+
     const begun = clock.monotonic();
     const renewed = sessions.renew(id);
     metrics.renew.observe(clock.monotonic() - begun);

@@ -116,7 +116,6 @@ export class Fixture {
         ...leading,
         appliedIndex: 0,
         commitIndex: 0,
-        whenApplied: async () => {},
         writeEncoded: async (command: Command) => this.apply(...this.ahead.splice(0), command),
       },
       sessions: { renew: () => true },

@@ -167,7 +167,6 @@ describe("a leader's renewal of a session", () => {
       leader: () => "self",
       leaseValid: () => leaseValid,
       readIndex,
-      whenApplied: async () => {},
     };
     const store = new ServerStore({
       budget: { admit: (command: Command) => command },
