@@ -209,6 +209,7 @@ export class RaftDriver {
     this.#running = true;
     this.#metrics.onRole("follower", undefined, this.#clock.monotonic());
     if (this.#options.writeFailure !== undefined) this.#failures.failed(this.#options.writeFailure);
+    this.feed({ kind: "start" });
     this.#wake();
   }
 

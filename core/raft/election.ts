@@ -57,17 +57,10 @@ export function onLastLeaderAlive(raft: RaftState): void {
   raft.adaptiveTimeout?.onSilenceEnded(raft.now, raft.now - raft.leaderContact);
 }
 
-/**
- * Called at the start. If all servers have restarted, there is no leader to wait for, so the
- * shortest timeout applies. If there is a leader, the other voters refuse the pre-vote.
- */
-export function drawFirstElectionDeadline(raft: RaftState): void {
-  const { adaptiveTimeout, timing, now } = raft;
-  raft.drawElectionDeadline();
-  if (adaptiveTimeout === undefined) return;
-
-  const heartbeatTimeouts = (raft.electionDeadline - now) / timing.heartbeat;
-  raft.electionDeadline = now + heartbeatTimeouts * adaptiveTimeout.min;
+/** The time for restoring the snapshot does not count, because no leader could be heard in it. */
+export function onStart(raft: RaftState): void {
+  const createdAt = raft.leaderContact;
+  if (raft.electionDeadline > createdAt) raft.electionDeadline += raft.now - createdAt;
 }
 
 /** Called when the election timeout has run out. */

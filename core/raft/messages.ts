@@ -221,6 +221,8 @@ export type RaftInput =
   | { readonly kind: "applied"; readonly index: LogIndex }
   /** Hands leadership to this voter or, if undefined, to the first that has the whole log. */
   | { readonly kind: "transfer"; readonly to: NodeId | undefined }
+  /** The driver starts, possibly long after the machine was created. It is the first input. */
+  | { readonly kind: "start" }
   /** Work follows that can pause this leader. An adaptive timeout grows to its maximum. */
   | { readonly kind: "expectPauses" }
   /**

@@ -43,7 +43,6 @@ import {
   takeWrite,
 } from "./disk.ts";
 import {
-  drawFirstElectionDeadline,
   hasLeaderResigned,
   mayConsiderVoteRequest,
   onElectionTimeout,
@@ -53,6 +52,7 @@ import {
   onPeerConnected,
   onPreVote,
   onPreVoteReply,
+  onStart,
   onTimeoutNow,
   onVote,
   onVoteReply,
@@ -177,7 +177,7 @@ export class RaftMachine implements Machine<RaftInput> {
     if (this.#raft.term < since) this.#raft.changeHardState(since, undefined);
     const untouched = restored.entries.length === 0 && snapshot === undefined;
     if (options.bootstrap !== undefined && untouched) this.#bootstrap(options.bootstrap);
-    drawFirstElectionDeadline(this.#raft);
+    this.#raft.drawElectionDeadline();
     // The survivors of a lost cluster may agree on a log without some committed entries.
     if (options.recovered === undefined) this.#raft.committedBefore = restored.committed ?? 0;
     if (restored.cannotWrite === true) enterCannotWriteState(this.#raft);
@@ -188,6 +188,9 @@ export class RaftMachine implements Machine<RaftInput> {
     const raft = this.#raft;
     raft.now = now;
     switch (input.kind) {
+      case "start":
+        onStart(raft);
+        break;
       case "wake":
         if (now >= idleSnapshotAt(raft)) requestSnapshot(raft);
         if (now >= this.#leaderWorkAt) this.#onTime();

@@ -423,9 +423,20 @@ export class RaftState {
     return this.isSoleVoter && !awaitsEntries && !this.membership.othersVoteSince(this.log.committed, this.id);
   }
 
+  /**
+   * A long timeout gives time to a leader, or to the candidate that has this server's vote. A
+   * server that has just started, or has refused a candidate, has neither. If there is a leader
+   * after all, the others refuse its pre-vote.
+   */
+  #waitsForNobody(): boolean {
+    const hasVotedSinceStart = this.votedFor !== undefined && this.hardStateVersion > 0;
+    return this.role === "follower" && this.leader === undefined && !hasVotedSinceStart;
+  }
+
   #drawElectionTimeout(): Millis {
-    const { announcedTimeout, random } = this;
-    if (announcedTimeout !== undefined) return randomBetween(random, announcedTimeout, (1 + announcedSpread) * announcedTimeout);
+    const { random } = this;
+    const adapted = this.#waitsForNobody() ? this.adaptiveTimeout?.min : this.announcedTimeout;
+    if (adapted !== undefined) return randomBetween(random, adapted, (1 + announcedSpread) * adapted);
     const timeout = this.role === "follower" ? this.timing.heartbeat : this.#campaignTimeout();
     return randomBetween(random, timeout, 2 * timeout);
   }

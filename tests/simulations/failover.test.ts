@@ -225,6 +225,17 @@ describe("the renewal of a session during a fault", () => {
       assert.equal((await renewal)?.id, session);
     });
 
+  simulated("a session does not expire while its renewal waits for the leader's slow disk", async (cluster) => {
+    const { world, leader, client } = cluster;
+    const session = await createSession(client.agent, "c1", "10s");
+    await sleep(world, 19_700);
+    leader.host.disk.faults.stalledUntil = world.now + 700;
+    const written = put(leader.agent, "k", "v");
+    await sleep(world, 100);
+    assert.equal((await leader.agent.store.renewSession(session))?.id, session);
+    await written;
+  });
+
   simulated("a leader with a slow disk does not renew a session whose end its followers have committed", async (cluster) => {
     const { world, leader, client } = cluster;
     const session = await createSession(client.agent, "c1", "10s");

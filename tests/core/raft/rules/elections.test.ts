@@ -355,6 +355,22 @@ describe("Raft's election timeouts", () => {
     assert.deepEqual(raftTiming(2, true), { heartbeat: 35, election: 52, lease: 20 });
   });
 
+  it("a Raft server waits the shortest adaptive timeout for a leader, from the end of a slow start", () => {
+    const server = new Server({ timing: adaptive });
+    server.machine.step(60_000, { kind: "start" });
+    const wait = server.machine.wakeAt - 60_000;
+    assert.ok(wait >= 160 && wait <= 200, `${wait} ms`);
+  });
+
+  it("a Raft server waits long for a candidate that has its vote, and briefly for one that it has refused", () => {
+    const waits = [9, 0].map((lastIndex) => {
+      const server = new Server({ timing: adaptive, terms: [1] });
+      server.receive("b", "vote", { term: 5, lastIndex, lastTerm: 1, transfer: true });
+      return server.machine.wakeAt - server.now;
+    });
+    assert.deepEqual(waits, [1000, 160]);
+  });
+
   it("a Raft leader without a majority waits for the longest adaptive timeout, and then asks for pre-votes at once", () => {
     const server = leader({ timing: adaptive });
     const begun = server.now;
