@@ -167,7 +167,9 @@ export const mutations: readonly Mutation[] = [
   one("tell changes kind by kind", "core/catalog/query/changes.ts", "isBefore(other.item[0], first.item[0])", "false"),
   one("tell the changes of a failed transaction", "core/catalog/tables/tables.ts", "void this.effects.pop()", "{}"),
   one("leave the changes out of a snapshot", "core/catalog/snapshot/snapshot.ts", "changeRows(log?.changes() ?? [])", "[]"),
-  one("leave the history out of a snapshot", "core/catalog/snapshot/snapshot.ts", ": history.records()", ": []"),
+  one("leave the history out of a snapshot", "core/catalog/snapshot/snapshot.ts", ": history.records()", ": []", {
+    profile: "brittle",
+  }),
   one(
     "save a change that was overwritten meanwhile",
     "core/catalog/tables/retained-keys.ts",
@@ -268,9 +270,8 @@ export const mutations: readonly Mutation[] = [
   one(
     "a stale read with an index that it does not have",
     "tests/simulator/group/replica.ts",
-    "const index = this.machine.appliedIndex;\n    const record",
-    "const index = this.machine.commitIndex;\n    const record",
-    { profile: "turbulent" },
+    "const staleIndex = this.machine.appliedIndex;",
+    "const staleIndex = this.machine.commitIndex;",
   ),
   one(
     "forget a session's locks",

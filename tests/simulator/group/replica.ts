@@ -223,6 +223,11 @@ export class Replica {
     ledger.read(this.#options.id, ledger.acknowledged, this.machine.appliedIndex);
   }
 
+  /** Clients seldom read in the moment between the commit of an entry and its application. */
+  checkUnapplied(): void {
+    if (this.machine.commitIndex > this.machine.appliedIndex) this.#checkStaleRead();
+  }
+
   /** Checks the rules for a server whose last write has failed. */
   checkUnwritable(): void {
     if (!this.#hasFailed) return;
@@ -417,12 +422,17 @@ export class Replica {
   }
 
   #readStale(key: string, reply: Reply): void {
-    const { group, id, bootId } = this.#options;
-    const index = this.machine.appliedIndex;
-    const record = this.#value(key);
-    group.ledger.readStale(id, bootId, index, (checked) => this.#value(checked));
+    const index = this.#checkStaleRead();
     this.#happened(happened.readStale, index, 0, () => `answers a stale read of ${key}`);
-    reply({ kind: "value", record });
+    reply({ kind: "value", record: this.#value(key) });
+  }
+
+  /** Checks what a stale read would return now, and returns its index. */
+  #checkStaleRead(): LogIndex {
+    const { group, id, bootId } = this.#options;
+    const staleIndex = this.machine.appliedIndex;
+    group.ledger.readStale(id, bootId, staleIndex, (key) => this.#value(key));
+    return staleIndex;
   }
 
   /** Tells a client how its request ended, if the process still lives. */

@@ -198,6 +198,7 @@ export class GroupServer implements Machine {
     const { kind, from, term } = message;
     this.#happened(happened.received, term, kind.length, () => `gets ${kind} from ${from}, term ${term}`);
     this.replica?.driver.receive(message);
+    this.replica?.checkUnapplied();
   }
 
   /** Checks the rules that must hold after an event was handled completely. */
