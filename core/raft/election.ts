@@ -222,8 +222,9 @@ export function refuseVotesUntilLeaseEnd(raft: RaftState): Millis {
 export function onPeerConnected(raft: RaftState, peer: NodeId): void {
   const hasSteppedDown = raft.role === "follower" && raft.leader === undefined && raft.votedFor === raft.id;
   if (!raft.membership.isVoter(peer) || !(raft.role === "preCandidate" || hasSteppedDown)) return;
-  const delay = readLeaseDuration(raft) + randomBetween(raft.random, 0, raft.timing.heartbeat / reconnectSpreadsPerTimeout);
-  raft.electionDeadline = Math.min(raft.electionDeadline, raft.now + delay);
+  const earliest = raft.now + readLeaseDuration(raft);
+  const latest = earliest + randomBetween(raft.random, 0, raft.timing.heartbeat / reconnectSpreadsPerTimeout);
+  raft.electionDeadline = Math.min(Math.max(raft.electionDeadline, earliest), latest);
 }
 
 /**

@@ -482,6 +482,14 @@ describe("Raft's election timeouts", () => {
     assert.deepEqual(votesOf(server), ["b granted"]);
   });
 
+  it("a Raft pre-candidate postpones a round that a voter which has just started would refuse", () => {
+    const server = new Server({ random: constantRandom(0.5) });
+    server.wake();
+    server.now = server.machine.wakeAt - 1;
+    server.feed({ kind: "peerConnected", peer: "b" });
+    assert.equal(server.machine.wakeAt - server.now, 50);
+  });
+
   it("a Raft server without a majority asks again one lease after a voter has connected", () => {
     const delayOf = (server: Server, peer: string): number => {
       server.feed({ kind: "peerConnected", peer });
