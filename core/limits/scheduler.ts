@@ -161,8 +161,8 @@ export function sharedQueueOf(clock: Clock, priority: Priority): WorkQueue {
 
 /**
  * Returns the monotonic time at which the oldest critical or normal work that is still queued has
- * arrived, or Infinity if there is none. Work that has had its turn still counts for as long as it
- * has waited, up to {@link completionTimeMax}.
+ * arrived, or Infinity if there is none. Work may need more time after its turn. It therefore
+ * counts for as long again as it has waited, but for at most {@link completionTimeMax}.
  */
 export function backlogSince(clock: Clock): Millis {
   return schedulerOf(clock).backlogSince;

@@ -57,8 +57,12 @@ export function onLastLeaderAlive(raft: RaftState): void {
   raft.adaptiveTimeout?.onSilenceEnded(raft.now, raft.now - raft.leaderContact);
 }
 
-/** The time for restoring the snapshot does not count, because no leader could be heard in it. */
+/**
+ * Postpones the first election by the time that restoring the snapshot took, because no leader
+ * could reach this server meanwhile. A sole voter, whose election is due at once, does not wait.
+ */
 export function onStart(raft: RaftState): void {
+  // No message has arrived yet, so this still has its initial value.
   const createdAt = raft.leaderContact;
   if (raft.electionDeadline > createdAt) raft.electionDeadline += raft.now - createdAt;
 }

@@ -337,7 +337,7 @@ export class YamuxSession {
     const delay = keepAliveInterval - (clock.monotonic() % keepAliveAlignment);
     const receivedBefore = this.bytesReceived;
     this.#keepAlive = clock.after(delay, () => {
-      // A server has thousands of sessions, and only needs to free those of clients that are gone.
+      // Pings to thousands of clients are expensive, so a server pings only the silent ones.
       const isKnownAlive = side === "server" && this.bytesReceived > receivedBefore;
       if (!isKnownAlive && this.#pingDeadline === undefined) this.#ping();
       this.#armKeepAlive();

@@ -399,8 +399,8 @@ export class ServerStore implements StoreApi {
     const { sessions, raft, clock, metrics } = this.#options;
     const index = await this.#readBarrier.readIndex(false);
     // The followers may have committed the end of the session before this server has applied it.
-    // The session must not expire during that wait.
     if (raft.appliedIndex < index) {
+      // Restart the TTL now, so that the session does not expire during the wait.
       sessions.renew(id);
       await raft.whenApplied(index, readTimeout);
     }

@@ -223,7 +223,10 @@ export class Replica {
     ledger.read(this.#options.id, ledger.acknowledged, this.machine.appliedIndex);
   }
 
-  /** Clients seldom read in the moment between the commit of an entry and its application. */
+  /**
+   * Checks a stale read while committed entries are not applied yet. Clients seldom read at that
+   * moment.
+   */
   checkUnapplied(): void {
     if (this.machine.commitIndex > this.machine.appliedIndex) this.#checkStaleRead();
   }
