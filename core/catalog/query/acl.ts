@@ -15,7 +15,7 @@ import { type DeferredEvaluation, type Evaluation, nonZeroIndex, type QueryOf, t
 import { type AclTables, tokenExpiryIndexPrefix } from "../tables/acl-tables.ts";
 import { caseInsensitiveKey, type Table } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
-import { topics } from "../tables/watch.ts";
+import { grantTopics, topics } from "../tables/watch.ts";
 
 /** Fewer than in other tables, because one record may have half a megabyte. */
 const shortRecordsMax = 32;
@@ -24,14 +24,13 @@ const lookedUpMax = 4096;
 
 const ofPolicies = [topics.acl("policies")];
 const ofRoles = [topics.acl("roles"), ...ofPolicies];
-const ofTokens = [topics.acl("tokens"), ...ofRoles];
 const ofMethods = [topics.acl("authMethods")];
 const ofRules = [topics.acl("bindingRules")];
 
 /** An answer also changes with the records that it links to. */
 const topicsOf: Readonly<Record<AclQuery["kind"], readonly Topic[]>> = {
-  aclToken: ofTokens,
-  aclTokens: ofTokens,
+  aclToken: grantTopics,
+  aclTokens: grantTopics,
   aclPolicy: ofPolicies,
   aclPolicies: ofPolicies,
   aclRole: ofRoles,
@@ -40,8 +39,8 @@ const topicsOf: Readonly<Record<AclQuery["kind"], readonly Topic[]>> = {
   aclAuthMethods: ofMethods,
   aclBindingRule: ofRules,
   aclBindingRules: ofRules,
-  aclGrants: ofTokens,
-  aclExpiring: ofTokens,
+  aclGrants: grantTopics,
+  aclExpiring: grantTopics,
   aclResetIndex: [topics.aclBootstrap],
 };
 
