@@ -397,11 +397,11 @@ export class ServerStore implements StoreApi {
    */
   async #renewHere(id: string): Promise<boolean> {
     const { sessions, raft, clock, metrics } = this.#options;
-    const index = await this.#readBarrier.readIndex(false);
-    // The followers may have committed the end of the session before this server has applied it.
-    if (raft.appliedIndex < index) {
+    if (!this.#readBarrier.mayReadNow("default")) {
       // Restart the TTL now, so that the session does not expire during the wait.
       sessions.renew(id);
+      // The followers may have committed the end of the session before this server has applied it.
+      const index = await this.#readBarrier.readIndex(false);
       await raft.whenApplied(index, readTimeout);
     }
 

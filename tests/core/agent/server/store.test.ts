@@ -166,6 +166,9 @@ describe("a leader's renewal of a session", () => {
       isLeader: () => true,
       leader: () => "self",
       leaseValid: () => leaseValid,
+      commitIndex: 7,
+      appliedIndex: 7,
+      whenApplied: async () => {},
       readIndex,
     };
     const store = new ServerStore({
@@ -187,26 +190,23 @@ describe("a leader's renewal of a session", () => {
     assert.deepEqual(renewed, ["s"]);
   });
 
-  it("a leader without a lease renews a session only after a quorum confirms its leadership", async () => {
+  it("a leader without a lease restarts the TTL at once, but confirms a renewal only after a quorum check", async () => {
     let respond: (index: number) => void = () => {};
     const { renewed, store } = leader(false, () => new Promise((resolve) => (respond = resolve)));
     const kept = watched(store.renewSession("s"));
     await settle();
-    assert.deepEqual([kept.done, renewed], [false, []]);
+    assert.deepEqual([kept.done, renewed], [false, ["s"]]);
     respond(7);
     assert.equal(await kept.promise, session);
-    assert.deepEqual(renewed, ["s"]);
+    assert.deepEqual(renewed, ["s", "s"]);
   });
 
   it("a deposed leader rejects a session renewal", async () => {
-    const { clock, renewed, store } = leader(false, () =>
-      Promise.reject(new AgentError("no-leader", { message: "leadership was lost" })),
-    );
+    const { clock, store } = leader(false, () => Promise.reject(new AgentError("no-leader", { message: "leadership was lost" })));
     const rejection = assert.rejects(store.renewSession("s"), { code: "no-leader", message: "No cluster leader" });
     await settle();
     for (let passed = 0; passed < 8000; passed += 50) await clock.advance(50);
     await rejection;
-    assert.deepEqual(renewed, []);
   });
 });
 
