@@ -429,6 +429,10 @@ export class RaftState {
    * after all, the others refuse its pre-vote.
    */
   #waitsForNobody(): boolean {
+    // While a new term is being stored here, the vote requests of its candidate may still wait for
+    // that server's disk. The deadline is drawn again when the term is durable.
+    if (this.hardStateDurable < this.hardStateVersion) return false;
+
     const hasVotedSinceStart = this.votedFor !== undefined && this.hardStateVersion > 0;
     return this.role === "follower" && this.leader === undefined && !hasVotedSinceStart;
   }

@@ -236,6 +236,18 @@ describe("the renewal of a session during a fault", () => {
     await written;
   });
 
+  simulated("a session does not expire while its renewal waits for a leader without a lease", async (cluster) => {
+    const { world, leader, client } = cluster;
+    const session = await createSession(client.agent, "c1", "10s");
+    world.network.faults.linkDelay = () => 50;
+    await sleep(world, 19_600);
+    leader.host.disk.faults.stalledUntil = world.now + 700;
+    const written = put(leader.agent, "k", "v");
+    await sleep(world, 200);
+    assert.equal((await leader.agent.store.renewSession(session))?.id, session);
+    await written;
+  });
+
   simulated("a leader with a slow disk does not renew a session whose end its followers have committed", async (cluster) => {
     const { world, leader, client } = cluster;
     const session = await createSession(client.agent, "c1", "10s");
@@ -244,6 +256,17 @@ describe("the renewal of a session during a fault", () => {
     await sleep(world, 400);
     assert.equal(await leader.agent.store.renewSession(session), undefined);
     await destroyed;
+  });
+});
+
+describe("slow disks during an election", () => {
+  simulated("a leader is replaced without a second election if each sync takes 1.5 s", async (cluster) => {
+    const { world, leader, follower, other } = cluster;
+    for (const { host } of [follower, other]) Object.assign(host.disk.faults, { latencyMin: 1200, latencyMax: 1800 });
+    leader.host.pause();
+    const begun = world.now;
+    while (![follower, other].some(({ agent }) => agent.cluster.isLeader())) await sleep(world, 50);
+    assert.ok(world.now - begun <= 4500, `took ${world.now - begun} ms`);
   });
 });
 

@@ -366,6 +366,7 @@ describe("Raft's election timeouts", () => {
     const waits = [9, 0].map((lastIndex) => {
       const server = new Server({ timing: adaptive, terms: [1] });
       server.receive("b", "vote", { term: 5, lastIndex, lastTerm: 1, transfer: true });
+      server.sync();
       return server.machine.wakeAt - server.now;
     });
     assert.deepEqual(waits, [1000, 160]);
