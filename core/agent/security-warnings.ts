@@ -18,7 +18,7 @@ export function exposureWarning(config: AgentConfig): string | undefined {
   if (lacks.length === 0) return undefined;
   return (
     `This agent listens beyond loopback without ${lacks.join(", and without ")}. Others may be able to read and change its data. ` +
-    "`consul tls init` sets up a secure cluster; docs/guides/tls.md and docs/guides/acl.md show how to secure a running one"
+    "`consul tls init` sets up a secure cluster; docs/guides/secure-running-cluster.md shows how to secure a running one"
   );
 }
 

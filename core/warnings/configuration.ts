@@ -1,6 +1,7 @@
 /** The types of warnings about an agent's configuration, and its services and checks. */
 import { agentTokenInvalid, catalogSyncFailing, noLeaderWarnings } from "./network.ts";
 import { pluginFailed } from "./plugins.ts";
+import { restartAdvice } from "./procedures.ts";
 import type { WarningType } from "./warnings.ts";
 
 // A warning without a delay describes a state that does not resolve by itself.
@@ -17,7 +18,7 @@ export const restartRequired: WarningType = {
   code: "restart-required",
   severity: "warning",
   summary: "Settings have changed that take effect only after a restart.",
-  remedy: "Restart the agent, or undo the changes and run consul reload.",
+  remedy: `Undo the changes and run consul reload, or restart the agent. ${restartAdvice}`,
   delay: 0,
 };
 
@@ -33,7 +34,7 @@ export const checkCannotRun: WarningType = {
   code: "check-cannot-run",
   severity: "warning",
   summary: "A health check cannot run, so it does not show whether its service works.",
-  remedy: "Load the plugin or enable the setting named in the cause, and restart the agent. Or replace the check.",
+  remedy: `Replace the check. Or load the plugin or enable the setting named in the cause, and restart the agent. Without ACLs, enable_script_checks lets every caller run commands. ${restartAdvice}`,
   delay: 0,
   causedBy: [pluginFailed],
 };

@@ -5,6 +5,7 @@
  * it as critical when it has a critical consequence, such as `servers-unreachable`.
  */
 import type { Millis } from "../types/ids.ts";
+import { procedures, restartAdvice } from "./procedures.ts";
 import { serverCannotWrite } from "./resources.ts";
 import type { WarningType } from "./warnings.ts";
 
@@ -21,7 +22,7 @@ export const certificateExpired: WarningType = {
   code: "certificate-expired",
   severity: "critical",
   summary: "The agent's certificate or CA has expired, so new TLS connections to and from other agents fail.",
-  remedy: "Replace the file with a new certificate; no restart is needed. If the date is wrong, correct this machine's clock.",
+  remedy: `Replace the file with a new certificate, and restart no server until then. If the date is wrong, correct this machine's clock. To replace a CA, follow ${procedures.replaceCa}`,
   delay: 0,
 };
 
@@ -37,7 +38,7 @@ export const certificateExpiring: WarningType = {
   code: "certificate-expiring",
   severity: "warning",
   summary: "A certificate of this agent expires soon.",
-  remedy: "Replace the file with a new certificate; no restart is needed.",
+  remedy: `Replace the file with a new certificate from the same CA; no restart is needed. To replace a CA, follow ${procedures.replaceCa}`,
   delay: 0,
 };
 
@@ -70,7 +71,8 @@ export const tlsUnknownCa: WarningType = {
   code: "tls-unknown-ca",
   severity: "warning",
   summary: "A server's certificate is signed by a CA that this agent does not trust.",
-  remedy: "Put the cluster's current CA into this agent's ca_file, or give that server a certificate from the cluster's CA.",
+  remedy:
+    "The agent cannot tell which side is wrong. If other agents accept that server, add the cluster's CA to this agent's ca_file, and keep the CAs that it has. Otherwise, give that server a certificate from the cluster's CA.",
   delay: misconfigurationDelay,
   causedBy: [certificateExpired],
 };
@@ -80,7 +82,7 @@ export const tlsWrongName: WarningType = {
   severity: "warning",
   summary: "A server's certificate lacks the name server.DATACENTER.DOMAIN.",
   remedy:
-    "Give the server a certificate from `consul tls cert create -server -dc=DATACENTER`, and use the same `domain` on all agents.",
+    "The agent cannot tell which side is wrong. If other agents accept that server, correct this agent's `domain`. Otherwise, give that server a certificate from `consul tls cert create -server -dc=DATACENTER`.",
   delay: misconfigurationDelay,
 };
 
@@ -97,8 +99,7 @@ export const tlsMismatch: WarningType = {
   code: "tls-mismatch",
   severity: "warning",
   summary: "A server's port closes each new connection. Either only one side uses TLS, or a proxy cannot reach that server.",
-  remedy:
-    "Give all agents the same TLS settings: verify_outgoing, ca_file, and a certificate or auto_encrypt. If they have them, check any proxy in front of the server port.",
+  remedy: `The agent cannot tell which side is wrong. If the other agents work, give this one the same TLS settings: verify_outgoing, ca_file, and a certificate or auto_encrypt. If it has them, check any proxy in front of the server port. To enable TLS in a running cluster, follow ${procedures.enableTls}`,
   delay: misconfigurationDelay,
 };
 
@@ -133,7 +134,7 @@ export const autoEncryptFailing: WarningType = {
   code: "auto-encrypt-failing",
   severity: "warning",
   summary: "The agent cannot get a certificate from the servers with auto_encrypt.",
-  remedy: "Make sure that the servers have a leader, and that auto_encrypt.allow_tls is set on all of them.",
+  remedy: `Make sure that the servers have a leader, and that auto_encrypt.allow_tls is set on all of them. ${restartAdvice}`,
 };
 
 // Tokens.
@@ -169,7 +170,8 @@ export const registrationDenied: WarningType = {
   code: "registration-denied",
   severity: "critical",
   summary: "ACLs deny the update of a service or check, so it is missing from the catalog or out of date.",
-  remedy: "Register it again with a token that may write it, such as one from `consul acl token create -service-identity=NAME`.",
+  remedy:
+    "Register it again with a token that may write it. A service and its checks need service:write (`consul acl token create -service-identity=NAME`), and a node's check needs node:write (-node-identity=NODE:DATACENTER). For a definition in a file, set its `token` or acl.tokens.config_file_service_registration, and run consul reload.",
   delay: misconfigurationDelay,
 };
 
@@ -178,8 +180,8 @@ export const registrationDenied: WarningType = {
 export const gossipKeyMismatch: WarningType = {
   code: "gossip-key-mismatch",
   severity: "critical",
-  summary: "The agent cannot join, because its gossip encryption key differs from the cluster's.",
-  remedy: "Set `encrypt` to the cluster's key, delete the files serf/*.keyring in the data directory, and restart the agent.",
+  summary: "The agent cannot join, because its gossip encryption key differs from that of the agents at its join addresses.",
+  remedy: `The agent cannot tell which side is wrong, so check retry_join first. If only this agent has the wrong key, stop it, correct \`encrypt\`, move the files serf/*.keyring in its data directory aside, and start it. To encrypt a running cluster, follow ${procedures.encryptGossip}`,
   delay: misconfigurationDelay,
 };
 
@@ -187,7 +189,7 @@ export const wrongDatacenter: WarningType = {
   code: "wrong-datacenter",
   severity: "critical",
   summary: "The agent cannot join, because the agents at its join addresses belong to another datacenter.",
-  remedy: "Correct `datacenter` or `retry_join`, and restart the agent. Servers join other datacenters with retry_join_wan.",
+  remedy: `The agent cannot tell which setting is wrong. Correct \`datacenter\` on a new agent, or \`retry_join\` on one that already belongs to a cluster, and restart it. Servers join other datacenters with retry_join_wan. ${restartAdvice}`,
   delay: misconfigurationDelay,
 };
 
@@ -195,7 +197,8 @@ export const nodeIdConflict: WarningType = {
   code: "node-id-conflict",
   severity: "critical",
   summary: "Another agent has the same node ID, probably because a data directory was copied.",
-  remedy: "Stop the copy, empty its data directory, remove node_id from its configuration, and start it again.",
+  remedy:
+    "The agent cannot tell which of the two is the copy. Find out, and leave the original running. If they are servers, save a snapshot first. Then stop the copy, move its data directory aside, remove node_id and bootstrap from its configuration, and start it again.",
   delay: misconfigurationDelay,
 };
 
@@ -203,7 +206,7 @@ export const nodeNameConflict: WarningType = {
   code: "node-name-conflict",
   severity: "critical",
   summary: "Another running agent has the same node name, so the cluster ignores this one.",
-  remedy: "Give this agent a unique node_name, and restart it.",
+  remedy: `Give this agent a unique node_name, and restart it. ${restartAdvice}`,
   delay: misconfigurationDelay,
 };
 
@@ -269,8 +272,7 @@ export const wanJoinFailing: WarningType = {
   code: "wan-join-failing",
   severity: "warning",
   summary: "The server cannot join the servers of other datacenters.",
-  remedy:
-    "Check retry_join_wan, that all datacenters share the gossip key, and that TCP and UDP port 8302 are open between them.",
+  remedy: `Check retry_join_wan, that all datacenters share the gossip key, and that TCP and UDP port 8302 are open between them. To change a datacenter's key, follow ${procedures.rotateGossipKey}`,
   delay: failureDetectionDelay,
 };
 
@@ -354,7 +356,7 @@ export const bootstrapWaiting: WarningType = {
   severity: "critical",
   summary: "This server has no leader, because it still waits for other servers to bootstrap the cluster or to add it.",
   remedy:
-    "Start the number of servers that bootstrap_expect specifies, with the same value on each, and join them with retry_join.",
+    "For a new cluster, start the number of servers that bootstrap_expect specifies, with the same value on each, and join them with retry_join. For an existing cluster, check retry_join and that it has a leader. Do not lower bootstrap_expect, because that can create a second cluster.",
   delay: electionDelay,
   causedBy: [...joinRefusals, joinFailing, discoveryFailing, ...peerFailures],
 };
@@ -370,7 +372,7 @@ export const noLeader: WarningType = {
   code: "no-leader",
   severity: "critical",
   summary: "The cluster has no leader, so writes fail.",
-  remedy: "Start the servers that are down. If a majority is lost for good, follow the guide to outage recovery.",
+  remedy: `Start the servers that are down, with their data directories. Only if a majority is lost for good, follow ${procedures.lostMajority}`,
   delay: electionDelay,
   causedBy: [serversUnreachable, bootstrapWaiting, voteRefused, serverCannotWrite, ...joinRefusals],
 };
@@ -382,7 +384,8 @@ export const serverDown: WarningType = {
   code: "server-down",
   severity: "warning",
   summary: "A server of the Raft configuration has been down for minutes, so the cluster tolerates fewer failures.",
-  remedy: "Start that server. If it is gone for good, run `consul force-leave NAME` and add a new one.",
+  remedy:
+    "Start that server with its data directory. Only if it is gone for good, run `consul force-leave NAME`, and add a new server with retry_join and without bootstrap.",
   delay: 300_000,
 };
 

@@ -1,11 +1,12 @@
 /** The types of warnings about users' plugins. */
+import { restartAdvice } from "./procedures.ts";
 import type { WarningType } from "./warnings.ts";
 
 export const pluginFailed: WarningType = {
   code: "plugin-failed",
   severity: "warning",
   summary: "A plugin has failed, and the agent runs without it.",
-  remedy: "Fix the plugin or its configuration, and restart the agent.",
+  remedy: `Fix the plugin or its configuration, and restart the agent. ${restartAdvice}`,
   // Only a restart clears this state.
   delay: 0,
 };

@@ -1,5 +1,6 @@
 /** The types of warnings about disks, memory, CPU time and other limits of an agent. */
 import type { Millis } from "../types/ids.ts";
+import { restartAdvice } from "./procedures.ts";
 import type { WarningType } from "./warnings.ts";
 
 /**
@@ -12,11 +13,13 @@ export const serverCannotWrite: WarningType = {
   code: "server-cannot-write",
   severity: "critical",
   summary: "The server cannot write to its disk, so it does not count for the quorum.",
-  remedy: "Free space and inodes, or make the file system writable. The server then resumes writing automatically.",
+  remedy:
+    "Free space and inodes outside the data directory, or make the file system writable. The server then resumes writing automatically.",
   delay: measuredDelay,
 };
 
-const diskRemedy = "Free space on that disk or enlarge it, or delete keys or deregister services.";
+const diskRemedy =
+  "Enlarge that disk, or free space outside the data directory. To store less instead, save a snapshot first, and then remove only keys and services that nothing uses.";
 
 export const diskFull: WarningType = {
   code: "disk-full",
@@ -40,7 +43,7 @@ export const dataDirNotWritable: WarningType = {
   code: "data-dir-not-writable",
   severity: "warning",
   summary: "The agent cannot write to its data directory, so registrations fail, and a restart may undo changes.",
-  remedy: "Free space and inodes, or make the data directory writable for the agent's user.",
+  remedy: "Free space and inodes outside the data directory, or make that directory writable for the agent's user.",
   delay: measuredDelay,
   // Writing the gossip file is retried every 30 s. Other files are retried more often or never.
   expiresAfter: 70_000,
@@ -54,7 +57,7 @@ export const logOutputFailing: WarningType = {
   remedy: "Make the directory of log_file writable and free space there, or start the syslog daemon.",
 };
 
-const memoryRemedy = "Delete keys or deregister services, or give the servers more memory.";
+const memoryRemedy = `Give the servers more memory. To store less instead, save a snapshot first, and then remove only keys and services that nothing uses. ${restartAdvice}`;
 
 export const memoryFull: WarningType = {
   code: "memory-full",
@@ -86,7 +89,7 @@ export const resourcesExhausted: WarningType = {
   code: "resources-exhausted",
   severity: "critical",
   summary: "The agent has reached a system limit on files, sockets or processes, so its work has to wait.",
-  remedy: "Raise the limit named in the cause, usually the limit on open files (ulimit -n, or LimitNOFILE in systemd).",
+  remedy: `Raise the limit named in the cause, usually the limit on open files (ulimit -n, or LimitNOFILE in systemd). ${restartAdvice}`,
   delay: measuredDelay,
   expiresAfter: 15_000,
 };

@@ -1,5 +1,6 @@
 /** The types of warnings about Raft, and about the work of the leader. */
 import { datacenterUnreachable, leaderUnreachable, noLeader } from "./network.ts";
+import { procedures } from "./procedures.ts";
 import { diskFull, processPaused, serverCannotWrite } from "./resources.ts";
 import type { WarningType } from "./warnings.ts";
 
@@ -45,9 +46,9 @@ export const memberNotReconciled: WarningType = {
 
 export const serverOfOtherCluster: WarningType = {
   code: "server-of-other-cluster",
-  severity: "warning",
-  summary: "A server has joined with the data of another cluster, so the leader does not add it.",
-  remedy: "Start that server with an empty data directory, and without -dev or -bootstrap.",
+  severity: "critical",
+  summary: "Two clusters have met: their servers share gossip but have different data, so a request may reach either cluster.",
+  remedy: `The agent cannot tell which cluster you want to keep, and it may be the other one. Save a snapshot of each before you stop a server or move a data directory aside. Then follow ${procedures.twoClusters}`,
   // Autopilot queries the server once a second, as long as the server is alive.
   expiresAfter: 10_000,
 };

@@ -1,7 +1,7 @@
 /** The types of warnings about the certificates and config entries of the service mesh. */
 import { noLeaderWarnings, type WarningType } from "../../core/plugin/mod.ts";
 
-const rotate = "Rotate the root: consul connect ca set-config";
+const rotate = "Rotate the root with consul connect ca set-config: docs/guides/connect.md#rotate-the-root-certificate";
 
 export const meshRootExpired: WarningType = {
   code: "mesh-root-expired",

@@ -268,7 +268,7 @@ const misconfigurations: readonly Misconfiguration[] = [
     mistake: "the ID of another node",
     code: "node-id-conflict",
     cause: /Member 's3' has conflicting node ID/,
-    remedy: /empty its data directory/,
+    remedy: /move its data directory aside/,
     async start(machine, { folder }) {
       await machine.start({ node_name: "copy", node_id: readFileSync(join(folder, "s3/data/node-id"), "utf8").trim() });
     },

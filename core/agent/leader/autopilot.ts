@@ -404,9 +404,11 @@ export class Autopilot {
     this.#pendingRequests.delete(id);
     if (theirs === undefined) return false;
     if (mayJoinCluster(theirs, id, raft.servers())) return true;
-    const remedy = "Start it with an empty data directory, and without -dev or -bootstrap";
     if (!this.#reported.has(id))
-      logger.log("error", `not adding Raft peer: its data belongs to another cluster. ${remedy}`, { id, address });
+      logger.log("error", `not adding Raft peer: its data belongs to another cluster. ${serverOfOtherCluster.remedy}`, {
+        id,
+        address,
+      });
     this.#reported.add(id);
     if (this.#leading) warnings?.raise(serverOfOtherCluster, `The server at ${address} has the node ID ${id}`, address);
     return false;

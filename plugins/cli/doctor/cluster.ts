@@ -5,6 +5,7 @@ import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import type { Millis } from "../../../core/types/ids.ts";
+import { procedures } from "../../../core/warnings/procedures.ts";
 import {
   type AutopilotHealthResponse,
   clusterHealth,
@@ -58,7 +59,7 @@ const isServer = ({ Tags }: Member): boolean => Tags.role === "consul";
 
 type ClusterHealth = ReturnType<typeof clusterHealth>;
 
-const restartFix = "Start the failed servers again. If a majority is lost for good, recover with peers.json or from a snapshot.";
+const restartFix = `Start the failed servers again, with their data directories. Only if a majority is lost for good, follow ${procedures.lostMajority}`;
 
 async function quorum(agent: AgentReader, report: Report): Promise<void> {
   const members = await readMembers(agent);
@@ -201,7 +202,11 @@ async function releases(agent: AgentReader, report: Report): Promise<void> {
     const names = alive.filter((member) => memberVersionText(member) === release).map(({ Name }) => Name);
     return `${/^\d/.test(release ?? "") ? "Consul " : ""}${sanitizeText(release ?? "an unknown one")} (${formatNames(names)})`;
   });
-  report.warning("releases", `Agents run different releases: ${groups.sort().join("; ")}.`, "Finish the upgrade, servers first.");
+  report.warning(
+    "releases",
+    `Agents run different releases: ${groups.sort().join("; ")}.`,
+    `Finish the upgrade, one agent at a time: ${procedures.upgrade}`,
+  );
 }
 
 /** Compares the header Date with this machine's clock. The other servers get no token. */
@@ -241,7 +246,7 @@ async function clock(agent: AgentReader, report: Report): Promise<void> {
 
 async function acl(agent: AgentReader, report: Report): Promise<void> {
   const config = (await agent.self())?.DebugConfig;
-  const fix = 'Set acl { enabled = true default_policy = "deny" } on all agents, and give them tokens.';
+  const fix = `Give all agents and applications tokens before you deny by default, or their requests fail. Follow the steps in ${procedures.enableAcls}`;
   if (config === undefined) return;
   if (!config.ACLsEnabled) report.warning("acl", "ACLs are off, so anyone who reaches an agent can change everything.", fix);
   else if ((config.ACLResolverSettings ?? config).ACLDefaultPolicy !== "deny")
@@ -253,7 +258,7 @@ async function tls(agent: AgentReader, report: Report): Promise<void> {
   if (!self) return;
   const { TLS, VerifyIncomingRPC, ...older } = self.DebugConfig;
   const { VerifyOutgoing, VerifyIncoming } = TLS?.InternalRPC ?? older;
-  const fix = "Create certificates with consul tls init, and set verify_outgoing and, on servers, verify_incoming.";
+  const fix = `Enable TLS in three rounds, because a server that requires it cuts off the agents without it. Follow the steps in ${procedures.enableTls}`;
   if (!VerifyOutgoing) report.warning("tls", "TLS is off, so tokens and data cross the network unencrypted.", fix);
   else if (self.Config.Server && !VerifyIncoming && !VerifyIncomingRPC)
     report.warning("tls", "The server port accepts callers without a certificate.", fix);
@@ -262,7 +267,7 @@ async function tls(agent: AgentReader, report: Report): Promise<void> {
 async function gossip(agent: AgentReader, report: Report): Promise<void> {
   const self = await agent.self();
   if (!self || self.Stats.serf_lan?.encrypted === "true") return;
-  const fix = "Generate a key with consul keygen, and set it as encrypt on all agents.";
+  const fix = `Add a key in three rounds of restarts, because setting only encrypt splits a running cluster. Follow the steps in ${procedures.encryptGossip}`;
   report.warning("gossip", "Gossip is not encrypted, so anyone who reaches an agent can join.", fix);
 }
 

@@ -9,6 +9,7 @@
  *   why.tsx       the reason for a decision, and the rules that a token has lacked
  *   fields.tsx    the controls that these share
  */
+import { procedures } from "../../../../core/warnings/procedures.ts";
 import { cacheScope } from "../base/agent.ts";
 import { useLive } from "../base/live.ts";
 import { href, route } from "../base/router.ts";
@@ -54,8 +55,7 @@ export function Page() {
       {own.error?.status === 401 ? (
         <Empty icon="access" title={t.off}>
           <p class="dim">{t.switchOn}</p>
-          <CopyableLine long text='acl { enabled = true, default_policy = "deny" }' />
-          <CopyableLine text="consul acl bootstrap" />
+          <CopyableLine long text={procedures.enableAcls} />
         </Empty>
       ) : (
         <>

@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
 import { distance } from "../../../../core/catalog/apply/coordinates.ts";
+import { procedures } from "../../../../core/warnings/procedures.ts";
 import { memberStatus } from "../../rules/cluster.ts";
 import { connectionState, self } from "../base/agent.ts";
 import { requestJson } from "../base/api.ts";
@@ -119,7 +120,7 @@ export function GossipKey() {
         ) : (
           <>
             <p>{t.plain}</p>
-            <CopyableLine text="consul keygen" />
+            <CopyableLine long text={procedures.encryptGossip} />
           </>
         )}
       </div>

@@ -34,7 +34,7 @@ export const t = defineMessages(
     recover: "How to recover",
     restart: "Start the failed servers again, with their data. A majority elects a leader by itself.",
     rebuild:
-      "If they are lost for good: stop the others, save this as raft/peers.json in the data directory of each, and start them. List every server that is left, and no other. The latest writes may be lost.",
+      "Only if they are lost for good, and not just unreachable: stop the others, back up their data directories, save this as raft/peers.json in the data directory of each, and start them. List every server that is left, and no other. The latest writes may be lost.",
     map: "Round-trip time",
     seenFrom: "measured from",
     mapOf: (name: string) => `Map: distance from ${name} by round-trip time`,
@@ -52,10 +52,11 @@ export const t = defineMessages(
     datacenters: "Datacenters",
     here: "local",
     key: "Gossip key",
-    plain: "Gossip is not encrypted. Make a key, and set it as encrypt on every agent:",
+    plain: "Gossip is not encrypted. Setting only encrypt splits a running cluster, so follow the steps in this guide:",
     sameKey: (count: number) =>
       count === 1 ? "The only member has one key." : `All ${formatCount(count)} members use the same key.`,
-    sameKeys: (keys: number) => `Every member has the same ${keys} keys. Remove the old ones to end the rotation.`,
+    sameKeys: (keys: number) =>
+      `Every member has the same ${keys} keys. To end the rotation, switch to the new key, and then remove the old ones.`,
     missingKey: (holders: number, all: number) =>
       `One key is on only ${formatCount(holders)} of ${formatCount(all)} members. Install it again.`,
     encrypted: "Gossip is encrypted. Comparing the keys here sends them to this browser.",
@@ -93,7 +94,7 @@ export const t = defineMessages(
     recover: "如何恢复",
     restart: "保留数据，重新启动失联的服务器。过半数在线后会自动选出领导者。",
     rebuild:
-      "如果它们已无法恢复：停止其余服务器，将以下内容保存为各自数据目录中的 raft/peers.json，然后启动。须列出且仅列出所有剩余的服务器。最近的写入可能丢失。",
+      "仅当它们确已无法恢复（而非只是无法连通）时：停止其余服务器，备份其数据目录，将以下内容保存为各自数据目录中的 raft/peers.json，然后启动。须列出且仅列出所有剩余的服务器。最近的写入可能丢失。",
     map: "往返时间",
     seenFrom: "起点",
     mapOf: (name) => `地图：按往返时间显示与 ${name} 的距离`,
@@ -111,9 +112,9 @@ export const t = defineMessages(
     datacenters: "数据中心",
     here: "当前",
     key: "Gossip 密钥",
-    plain: "Gossip 未加密。生成密钥，并在每个代理上将其设为 encrypt：",
+    plain: "Gossip 未加密。仅设置 encrypt 会使运行中的集群分裂，请按以下指南的步骤操作：",
     sameKey: (count) => `${formatCount(count)} 个成员使用同一密钥。`,
-    sameKeys: (keys) => `每个成员都有相同的 ${keys} 个密钥。移除旧密钥即可完成轮换。`,
+    sameKeys: (keys) => `每个成员都有相同的 ${keys} 个密钥。先切换到新密钥，再移除旧密钥，即可完成轮换。`,
     missingKey: (holders, all) => `有一个密钥仅存在于 ${formatCount(holders)} / ${formatCount(all)} 个成员上，需要重新安装。`,
     encrypted: "Gossip 已加密。在此比较密钥，会将密钥传到本浏览器。",
     compareKeys: "比较密钥",
