@@ -1,9 +1,9 @@
 /** Runs plugins/audit, which is written for the stable interface, as a built-in feature. */
-import type { AuditConfig } from "../../core/config/audit.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
+import type { AuditSettings } from "../../plugins/audit/plugin.ts";
 import type { Plugin } from "../plugin/plugin.ts";
 
-type AuditPlugin = Pick<Plugin<AuditConfig>, "name" | "setup">;
+type AuditPlugin = Pick<Plugin<AuditSettings>, "name" | "setup">;
 
 /** Most agents have no audit log, and load neither the plugin nor the stable interface. */
 export function auditFeature(load: () => Promise<{ readonly auditPlugin: AuditPlugin }>): InternalPlugin {
@@ -19,11 +19,18 @@ async function setUp(context: InternalContext<undefined>, auditPlugin: AuditPlug
   const { PluginInstance, requiredPluginError } = await import("../plugin/instance.ts");
   const { StatusTracker } = await import("../plugin/support/status.ts");
 
+  const config: AuditSettings = {
+    ...agent.config.audit,
+    print(stream, line) {
+      if (runtime.host === undefined) throw new Error(`this runtime has no ${stream}`);
+      runtime.host[stream](line);
+    },
+  };
   const status = new StatusTracker({ name: auditPlugin.name, source: "built-in" }, runtime);
   status.isRequired = true;
   const instance = new PluginInstance({
     plugin: auditPlugin as Plugin,
-    config: agent.config.audit,
+    config,
     token: "",
     status,
     clock: runtime.clock,

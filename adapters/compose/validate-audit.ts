@@ -6,7 +6,9 @@ import { messageOf } from "../../core/errors/errors.ts";
 
 /** Rejects if plugins/audit could not write the file of a sink. */
 export async function validateAuditPaths({ sinks }: AuditConfig): Promise<void> {
-  for (const { name, path, rotateBytes, rotateDuration } of sinks) {
+  for (const { name, path, stream, rotateBytes, rotateDuration } of sinks) {
+    if (stream !== undefined) continue;
+
     const rotates = rotateBytes > 0 || rotateDuration > 0;
     try {
       const usesExistingFile = !rotates && (await exists(path));
@@ -19,8 +21,6 @@ export async function validateAuditPaths({ sinks }: AuditConfig): Promise<void> 
 }
 
 async function requireWritableFile(path: string): Promise<void> {
-  // The output of this command says nothing about the agent's /dev/stdout.
-  if (path.startsWith("/dev/")) return;
   const found = await lstat(path);
   if (found.isDirectory()) throw new Error("it is a directory");
   if (found.isSymbolicLink()) throw new Error("it is a symbolic link");

@@ -554,6 +554,7 @@ export class Agent implements AgentApi {
       warnings: this.warnings,
       metrics,
       tokens,
+      auditContext: { config: () => config, catalog: this.#role.server?.catalog },
       reboot: this.#reboot,
       onSessionCreated: () => this.#checks?.persistSessionChecks(),
     });

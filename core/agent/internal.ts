@@ -222,6 +222,8 @@ export { type AclApi, untilPermissionsChange } from "../api/acl.ts";
 export type { CacheMeta } from "../api/cache.ts";
 export type { ClusterApi, Member } from "../api/cluster.ts";
 export type { CheckRunReport } from "../api/local.ts";
+// The audit log.
+export { maintenanceAction } from "../api/local-audit.ts";
 export { aclActionOf, httpRequestOf, type Repair, type RepairApi, type RepairResult, repairKinds } from "../api/repair.ts";
 export {
   type BlockingOptions,
@@ -234,7 +236,7 @@ export {
 export type { Command, CommandResult, JoinCodeCommand } from "../catalog/model/commands.ts";
 export type { QueryOf, QueryResults, ResultItemOf } from "../catalog/model/queries.ts";
 export type { CheckServiceNode, Indexed } from "../catalog/model/records.ts";
-export { badRequest, isServerOutageError, rejected } from "../errors/errors.ts";
+export { badRequest, errorCodeOf, isServerOutageError, rejected } from "../errors/errors.ts";
 export { formatDuration } from "../go/duration.ts";
 export { parseHttpUrl } from "../go/http-url.ts";
 export { formatIp, parseIp, parseUnmappedIp, specialNetworks } from "../go/ip.ts";
@@ -264,14 +266,10 @@ export {
   randomBelow,
   shuffle,
 } from "../ports/mod.ts";
+export type { AuditTarget } from "../types/audit.ts";
 export type { LogIndex, NodeId } from "../types/ids.ts";
+export { type AuditDetails, auditTarget, shortId } from "../values/audit.ts";
 export { compareAsUtf8 } from "../values/bytes.ts";
 export { withoutEmpty } from "../values/json.ts";
 export { WarningGroup } from "../warnings/group.ts";
 export { autoEncryptDenied, autoEncryptFailing } from "../warnings/network.ts";
-
-// The audit log.
-
-export { errorCodeOf } from "../errors/errors.ts";
-export type { AuditTarget } from "../types/audit.ts";
-export { type AuditDetails, shortId } from "../values/audit.ts";

@@ -9,7 +9,7 @@
  */
 
 import type { AgentTokensApi } from "../api/acl.ts";
-import { auditCommand } from "../api/audit.ts";
+import { type AuditContext, auditCommand } from "../api/audit.ts";
 import type {
   BlockingOptions,
   CachedResult,
@@ -45,6 +45,7 @@ export interface AgentStoreOptions {
   readonly metrics: Metrics;
   /** Undefined if no server has ACLs. Tokens are then passed on as they are. */
   readonly tokens?: Pick<AgentTokensApi, "get" | "toSend"> | undefined;
+  readonly auditContext: AuditContext;
   readonly reboot?: Pick<Reboot, "admit">;
   /** Called after a session is created, before the result is returned to the caller. */
   readonly onSessionCreated?: () => void;
@@ -55,6 +56,7 @@ export class AgentStore implements StoreApi {
   readonly #tokens: AgentStoreOptions["tokens"];
   readonly #onSessionCreated: AgentStoreOptions["onSessionCreated"];
   readonly #reboot: AgentStoreOptions["reboot"];
+  readonly #auditContext: AuditContext;
   readonly #clock: Clock;
   readonly #limits: () => AgentConfig["limits"];
   readonly #limit: RateLimit;
@@ -71,6 +73,7 @@ export class AgentStore implements StoreApi {
     this.#store = store;
     this.#tokens = tokens;
     this.#reboot = reboot;
+    this.#auditContext = options.auditContext;
     this.#clock = clock;
     this.#limits = limits;
     this.#requestLimiter = requestLimiter;
@@ -124,7 +127,7 @@ export class AgentStore implements StoreApi {
       this.#requestLimiter?.admitCommand(command.kind, options.source);
       const sent = this.#withToken(options);
       const written = command.kind === "sessionCreate" ? this.#createSession(command, sent) : this.#store.write(command, sent);
-      return auditCommand(options, command, written);
+      return auditCommand(this.#auditContext, command, options, written);
     } catch (error) {
       return Promise.reject(error);
     }

@@ -82,9 +82,15 @@ export interface LocalApi {
     definition: ServiceDefinition,
     options?: { readonly replaceExistingChecks?: boolean; readonly permit?: PermissionGuard },
   ): Promise<void>;
-  deregisterService(id: string, permit?: PermissionGuard): Promise<void>;
+  /**
+   * `requester` is the secret of the caller who asked for the removal, or "" if it is unknown. The
+   * removal is sent to the catalog with it, so that the servers' audit log names the right token.
+   */
+  deregisterService(id: string, permit?: PermissionGuard, requester?: string): Promise<void>;
+  /** True if a `sidecar_service` has defined this service, so that it is removed with its parent. */
+  isSidecar(id: string): boolean;
   registerCheck(definition: CheckDefinition, permit?: PermissionGuard): Promise<void>;
-  deregisterCheck(id: string, permit?: PermissionGuard): Promise<void>;
+  deregisterCheck(id: string, permit?: PermissionGuard, requester?: string): Promise<void>;
   /**
    * Waits for an earlier deregistration of this ID to complete, and resolves at once if there was
    * none. Call it before you report an ID as unknown to a caller that wants it removed.

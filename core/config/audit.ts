@@ -15,6 +15,8 @@ export interface AuditConfig {
 interface AuditSinkConfig {
   readonly name: string;
   readonly path: string;
+  /** Set if `path` stands for an output of the agent. The sink then opens no file. */
+  readonly stream?: "stdout" | "stderr";
   readonly mode: number;
   /** For each of these three, 0 means no limit. */
   readonly rotateBytes: number;
@@ -25,6 +27,15 @@ interface AuditSinkConfig {
 /** Each of these keys has one valid value, which is also its default. */
 const onlyValues = { type: "file", format: "json", delivery_guarantee: "best-effort" };
 const defaultMode = "0600";
+/** Opening these again fails for a socket or another user's pipe, and overwrites a file's lines. */
+const streamsByPath = new Map<string, "stdout" | "stderr">([
+  ["/dev/stdout", "stdout"],
+  ["/dev/fd/1", "stdout"],
+  ["/proc/self/fd/1", "stdout"],
+  ["/dev/stderr", "stderr"],
+  ["/dev/fd/2", "stderr"],
+  ["/proc/self/fd/2", "stderr"],
+]);
 
 /** Adds what is wrong to `values.errors`. */
 export function buildAuditConfig(values: Values, settings: Settings): AuditConfig {
@@ -63,9 +74,14 @@ function buildSink(values: Values, label: string, block: Settings): AuditSinkCon
   if (limits.rotate_max_files > 0 && limits.rotate_bytes === 0 && limits.rotate_duration === 0)
     refuse("rotate_max_files", "has no effect unless files rotate. Set rotate_bytes or rotate_duration");
 
+  const stream = streamsByPath.get(path);
+  if (stream !== undefined && (limits.rotate_bytes > 0 || limits.rotate_duration > 0))
+    refuse("path", `${path} cannot be rotated. Remove the sink's rotate_ keys`);
+
   return {
     name: text("name") || label,
     path,
+    ...(stream && { stream }),
     mode: Number.parseInt(mode, 8),
     rotateBytes: limits.rotate_bytes,
     rotateDuration: limits.rotate_duration,

@@ -44,7 +44,7 @@ export const preparedReadMethods = { preparedQuery, preparedQueries, preparedLoo
 export function preparedQueryHandlers(served: HandlerContext & { readonly crypto: Crypto }): readonly NamedHandler[] {
   const apply: RpcHandler = async (args, call) => {
     const options = writeOptionsOf(args, call);
-    const write: StoreApi["write"] = (command, where) => auditCommand(call, command, served.store.write(command, where));
+    const write: StoreApi["write"] = (command, where) => auditCommand(served, command, call, served.store.write(command, where));
     return applyPreparedQuery(
       { store: { write }, crypto: served.crypto },
       args.text("Op"),

@@ -21,22 +21,25 @@ export interface AuditEvent {
   readonly token: AuditToken | undefined;
   /**
    * True if ACLs are on and anybody could have sent the request: it has no token, the anonymous
-   * one, or this agent's `acl.tokens.default`.
+   * one, this agent's `acl.tokens.default`, or one that is invalid or could not be checked.
    */
   readonly isAnonymous: boolean;
   /** The HTTP method, such as "PUT", or the RPC method, such as "KVS.Apply". */
   readonly operation: string;
   /** The decoded path of an HTTP request. Parts that may be secret are replaced by "<hidden>". */
   readonly path: string | undefined;
-  /** The datacenter that the request names, if it names one. */
+  /** The datacenter in which the request was carried out. Undefined may stand for the local one. */
   readonly datacenter: string | undefined;
-  /** The records that a write names. It may be empty if the path or the operation says it all. */
+  /** The records that a write affects. It is empty if the path or the operation says it all. */
   readonly targets: readonly AuditTarget[];
-  /** A write that has failed with a timeout or a lost connection may still have taken effect. */
-  readonly outcome: "success" | "denied" | "failure";
+  /**
+   * "unknown" means that the write may have taken effect: it has timed out, has lost its connection
+   * or its leader, or was forwarded to another datacenter, which has its own event.
+   */
+  readonly outcome: "success" | "denied" | "failure" | "unknown";
   /** The status of an HTTP response. */
   readonly status: number | undefined;
-  /** The cause of a failure, such as "conflict" or "no-leader". Later releases may add causes. */
+  /** The cause of any outcome but success, such as "conflict". Later releases may add causes. */
   readonly errorCode: string | undefined;
 }
 
@@ -50,12 +53,14 @@ export interface AuditToken {
   readonly createTime: number | undefined;
 }
 
-/** A record that an audited write names. Later releases may add kinds and actions. */
+/** A record that an audited write affects. Later releases may add kinds and actions. */
 export interface AuditTarget {
   /** For example "key", "node", "service", "check", "session", "token" or "config-entry". */
   readonly kind: string;
-  /** The name or ID. An ID that may grant access is cut after eight characters. */
+  /** The record's name. It is the ID if the record has no name, or this agent does not know it. */
   readonly name: string;
+  /** The record's ID, if it has one. An ID that may grant access is cut after eight characters. */
+  readonly id?: string;
   /** For example "set", "cas", "delete" or "delete-tree". */
   readonly action: string;
   /** The node of a service, check or session. */

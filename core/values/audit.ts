@@ -9,9 +9,9 @@ export class AuditDetails {
   /** The lookup begins before the write, because the write may delete the token. */
   readonly waitForToken: TokenLookup;
   readonly targets: AuditTarget[] = [];
-  /** A handler sets this to false if the request turns out to be a read. */
+  /** A handler sets this to false if the request turns out to write nothing. */
   isWrite = true;
-  /** The datacenter of the write, which the body of a request may name. */
+  /** The datacenter of the write. A route that ignores `?dc` leaves this undefined. */
   datacenter: string | undefined;
   /** The cause of a failure, also of one that the handler reports in a successful response. */
   errorCode: string | undefined;
@@ -19,6 +19,17 @@ export class AuditDetails {
   constructor(waitForToken: TokenLookup) {
     this.waitForToken = waitForToken;
   }
+}
+
+/** Describes a record by its name and ID. Either may be empty or unknown. */
+export function auditTarget({
+  kind,
+  name,
+  id,
+  action,
+  node,
+}: Omit<AuditTarget, "name"> & { name: string | undefined }): AuditTarget {
+  return { kind, name: name || id || "", ...(id && { id }), action, ...(node !== undefined && { node }) };
 }
 
 /** So many characters identify a record, but are of no use as a credential. */

@@ -1,5 +1,5 @@
 /** Names the targets of ACL writes for the audit log. */
-import { type AclTable, type AuditDetails, type AuditTarget, shortId } from "../../core/agent/internal.ts";
+import { type AclTable, type AuditDetails, type AuditTarget, auditTarget, shortId } from "../../core/agent/internal.ts";
 import type { AclRequest } from "./requests.ts";
 
 const kinds: Readonly<Record<AclTable, string>> = {
@@ -14,6 +14,7 @@ const kinds: Readonly<Record<AclTable, string>> = {
 interface Named {
   readonly id: string;
   readonly name?: string;
+  readonly description?: string;
 }
 
 /** Adds the targets of a request to `audit`, if auditing is on. Settles as `performed` does. */
@@ -36,23 +37,28 @@ export async function auditAclRequest<Result>(
  * its place by mistake. The legacy API names tokens only by their secrets, so it has no targets.
  */
 function targetsOf(request: AclRequest, stored: Named | undefined): readonly AuditTarget[] {
-  const newToken = (): AuditTarget[] => (stored === undefined ? [] : [{ kind: "token", name: stored.id, action: "set" }]);
+  const storedToken = (action: string): AuditTarget[] => (stored === undefined ? [] : [targetOf("tokens", stored, action)]);
   switch (request.kind) {
-    case "put": {
-      const { id, name }: Named = stored ?? { ...request.record, id: shortId(request.record.id) };
-      return [{ kind: kinds[request.table], name: name || id, action: "set" }];
+    case "put":
+      return [targetOf(request.table, stored ?? { ...request.record, id: shortId(request.record.id) }, "set")];
+    case "delete": {
+      const id = request.table === "tokens" ? shortId(request.id) : request.id;
+      return [targetOf(request.table, stored ?? { id }, "delete")];
     }
-    case "delete":
-      return [
-        { kind: kinds[request.table], name: request.table === "tokens" ? shortId(request.id) : request.id, action: "delete" },
-      ];
     case "clone":
-      return [{ kind: "token", name: shortId(request.id), action: "clone" }, ...newToken()];
+      return [targetOf("tokens", { id: shortId(request.id) }, "clone"), ...storedToken("set")];
     case "login":
-      return [{ kind: "auth-method", name: request.authMethod, action: "login" }, ...newToken()];
+      return [{ kind: "auth-method", name: request.authMethod, action: "login" }, ...storedToken("set")];
+    case "logout":
+      return storedToken("delete");
     case "bootstrap":
-      return newToken();
+      return storedToken("set");
     default:
       return [];
   }
+}
+
+/** People know a token by its description. The ID of an auth method is its name. */
+function targetOf(table: AclTable, { id, name, description }: Named, action: string): AuditTarget {
+  return auditTarget({ kind: kinds[table], name: table === "tokens" ? description : name, id, action });
 }

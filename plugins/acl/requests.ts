@@ -3,6 +3,7 @@ import type {
   AclRecordByTable,
   AclRecordInput,
   AclTable,
+  AuditDetails,
   BlockingOptions,
   Consistency,
   LogIndex,
@@ -14,6 +15,8 @@ import type { EpochMillis, Permission, StringMap } from "../../core/plugin/mod.t
 import type { AclDecisionExplanation, PolicySuggestion } from "./authorization.ts";
 import type { LegacyDraft, LegacyToken } from "./legacy.ts";
 
+export type AclRequestOptions = Partial<ReadOptions> & { readonly audit?: AuditDetails | undefined };
+
 export interface AclAdminApi {
   /**
    * Carries a request out in the datacenter that owns its record. Rejects like a write of the
@@ -21,7 +24,7 @@ export interface AclAdminApi {
    */
   perform<Request extends AclRequest>(
     request: Request,
-    options?: Partial<ReadOptions>,
+    options?: AclRequestOptions,
   ): Promise<AclResultsByRequestKind[Request["kind"]]>;
 }
 
@@ -76,11 +79,13 @@ export type AclRequestOf<Kind extends AclRequest["kind"]> = Extract<AclRequest, 
 
 export interface AclResultsByRequestKind {
   readonly put: AclRecordByTable[AclTable];
-  readonly delete: undefined;
+  /** The deleted record. Only a server of the datacenter that had it returns it. */
+  readonly delete: AclRecordByTable[AclTable] | undefined;
   readonly clone: TokenRecord;
   readonly bootstrap: TokenRecord;
   readonly login: TokenRecord;
-  readonly logout: undefined;
+  /** The deleted token, as for `delete`. */
+  readonly logout: TokenRecord | undefined;
   readonly self: { readonly token: TokenRecord | undefined; readonly index: LogIndex };
   /** Undefined in the primary datacenter. */
   readonly replication: AclReplicationStatus | undefined;

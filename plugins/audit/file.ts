@@ -156,19 +156,17 @@ export class AuditFile {
 
 /** Returns the new size of the file. After an error, the file has none of `content`. */
 async function appendWholeLines(path: string, content: Buffer, mode: number): Promise<number> {
-  // A link that somebody has planted must not redirect the log. But /dev/stdout is a link, too.
-  const isDevice = path.startsWith("/dev/");
-  const noFollow = isDevice ? 0 : (constants.O_NOFOLLOW ?? 0);
+  // A link that somebody has planted must not redirect the log.
+  const noFollow = constants.O_NOFOLLOW ?? 0;
   const handle = await open(path, constants.O_WRONLY | constants.O_CREAT | constants.O_APPEND | noFollow, mode);
   try {
     const before = await handle.stat();
-    const isOwnFile = before.isFile() && !isDevice;
     // The umask has been applied to the mode of a new file. Some file systems have no modes.
-    if (isOwnFile && before.size === 0) await handle.chmod(mode).catch(() => {});
+    if (before.isFile() && before.size === 0) await handle.chmod(mode).catch(() => {});
     try {
       await handle.writeFile(content);
     } catch (error) {
-      if (isOwnFile) await handle.truncate(before.size).catch(() => {});
+      if (before.isFile()) await handle.truncate(before.size).catch(() => {});
       throw error;
     }
     return before.size + content.length;

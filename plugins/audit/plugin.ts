@@ -4,14 +4,22 @@
  *
  *   addAuditSink ──► sink.ts: limits and counts ──► line.ts: JSON ──► file.ts: queue and rotation
  */
+import { basename, dirname, extname, join } from "node:path";
 import { definePlugin, type Plugin } from "../../adapters/plugin/mod.ts";
 import { AuditFile, type FileSettings } from "./file.ts";
-import { FileSink } from "./sink.ts";
+import { type Destinations, FileSink } from "./sink.ts";
 
 /** The block `audit`, as the agent has validated it. */
 export interface AuditSettings {
   readonly rpcEnabled: boolean;
-  readonly sinks: readonly (FileSettings & { readonly name: string })[];
+  readonly sinks: readonly SinkSettings[];
+  /** Writes through the queue of the agent's log, so that their lines do not mix. */
+  readonly print: (stream: "stdout" | "stderr", line: string) => void;
+}
+
+interface SinkSettings extends FileSettings {
+  readonly name: string;
+  readonly stream?: "stdout" | "stderr";
 }
 
 const warningCode = "dropping-entries";
@@ -38,8 +46,8 @@ export const auditPlugin: Plugin<AuditSettings> = definePlugin<AuditSettings>({
     };
 
     const files = config.sinks.map((settings) => {
-      const file = new AuditFile(settings);
-      const sink = new FileSink(file, node);
+      const destinations = destinationsOf(settings, config.print);
+      const sink = new FileSink(destinations, node);
       addAuditSink(async (event) => {
         if (event.protocol !== "http" && !config.rpcEnabled) return;
         try {
@@ -49,7 +57,7 @@ export const auditPlugin: Plugin<AuditSettings> = definePlugin<AuditSettings>({
           throw error;
         }
       });
-      return file;
+      return destinations.main;
     });
 
     return {
@@ -59,8 +67,18 @@ export const auditPlugin: Plugin<AuditSettings> = definePlugin<AuditSettings>({
   },
 });
 
+function destinationsOf(settings: SinkSettings, print: AuditSettings["print"]): Destinations {
+  const { path, stream, rotateBytes, rotateDuration } = settings;
+  const main = stream === undefined ? new AuditFile(settings) : { append: async (line: string) => print(stream, line) };
+  if (rotateBytes === 0 && rotateDuration === 0) return { main, other: main };
+
+  const extension = extname(path);
+  const otherPath = join(dirname(path), `${basename(path, extension)}-other${extension}`);
+  return { main, other: new AuditFile({ ...settings, path: otherPath }) };
+}
+
 /** An agent that can never write its audit log must not run as if it had one. */
-async function requireWritable(file: AuditFile): Promise<void> {
+async function requireWritable(file: Destinations["main"]): Promise<void> {
   try {
     await file.append("");
   } catch (cause) {

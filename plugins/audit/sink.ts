@@ -1,17 +1,25 @@
-/** Passes the events of one sink to its file, and keeps a flood of refused requests in bounds. */
+/** Passes the events of one sink to its files, and keeps a flood of refused requests in bounds. */
 import type { AuditEvent, LocalNode } from "../../adapters/plugin/mod.ts";
 import type { AuditFile } from "./file.ts";
 import { formatLine } from "./line.ts";
 
 /**
- * Anybody can cause refused requests. Without a limit, they could fill the disk or rotate the
- * record of a write away. This allows about 8,000 lines at once, and then 130 each second.
+ * Anybody can cause refused requests. Without a limit, they could fill the disk. This allows about
+ * 8,000 lines at once, and then 130 each second.
  */
 export const refusalBurstCharacters = 4 * 1024 * 1024;
 const refusalCharactersPerSecond = 64 * 1024;
 
+/** Each is rotated separately, so that the entries in `other` cannot push out those in `main`. */
+export interface Destinations {
+  /** For the successful writes of callers who have their own token. */
+  readonly main: Pick<AuditFile, "append">;
+  /** For all other events. Anybody can cause these. */
+  readonly other: Pick<AuditFile, "append">;
+}
+
 export class FileSink {
-  readonly #file: Pick<AuditFile, "append">;
+  readonly #destinations: Destinations;
   readonly #node: Pick<LocalNode, "name" | "datacenter">;
   readonly #now: () => number;
   /** The next line reports how many are missing before it. */
@@ -21,8 +29,8 @@ export class FileSink {
   #refilledAt: number;
 
   /** `now` returns monotonic milliseconds. */
-  constructor(file: Pick<AuditFile, "append">, node: Pick<LocalNode, "name" | "datacenter">, now = () => performance.now()) {
-    this.#file = file;
+  constructor(destinations: Destinations, node: Pick<LocalNode, "name" | "datacenter">, now = () => performance.now()) {
+    this.#destinations = destinations;
     this.#node = node;
     this.#now = now;
     this.#refilledAt = now();
@@ -33,12 +41,14 @@ export class FileSink {
     const droppedBefore = this.#dropped;
     this.#dropped = 0;
     try {
-      const isLimited = wasRefused(event) || (event.isAnonymous && succeedsWithoutPermission(event));
+      const isLimited = needsNoPermission(event);
       if (isLimited && this.#refill() <= 0) throw new Error("too many requests are denied or invalid");
 
       const line = formatLine(event, this.#node, droppedBefore);
       if (isLimited) this.#refusalBudget -= line.length;
-      await this.#file.append(line);
+      const { main, other } = this.#destinations;
+      const destination = event.outcome === "success" && !event.isAnonymous ? main : other;
+      await destination.append(line);
     } catch (error) {
       this.#dropped += droppedBefore + 1;
       throw error;
@@ -54,18 +64,12 @@ export class FileSink {
   }
 }
 
-/** Other failures are not limited, because such a write may have taken effect. */
-function wasRefused({ outcome, token, isAnonymous, status = 0 }: AuditEvent): boolean {
-  if (outcome !== "failure") return outcome === "denied";
-  return isAnonymous || token === undefined || (status >= 400 && status < 500);
-}
+/** True for the events that a caller without any permission could cause. */
+function needsNoPermission({ outcome, isAnonymous, errorCode, status = 0, targets }: AuditEvent): boolean {
+  if (outcome === "denied") return true;
+  // A client agent cannot tell whether a session existed. The server's event does.
+  if (outcome === "success") return isAnonymous && targets.every(({ kind, action }) => kind === "session" && action === "delete");
 
-/**
- * Anybody may destroy a session that does not exist, as in Consul. And a server does not decode a
- * call that it forwards to another datacenter, or the reply. Such an event has no targets, and even
- * a denied transaction is a success. The other datacenter records what has happened.
- */
-function succeedsWithoutPermission({ operation, targets: [target] }: AuditEvent): boolean {
-  if (target === undefined) return operation === "Session.Apply" || operation === "Txn.Apply";
-  return target.kind === "session" && target.action === "delete";
+  const isInvalid = errorCode === "rejected" || errorCode === "bad-request" || (status >= 400 && status < 500);
+  return isAnonymous || (outcome === "failure" && isInvalid);
 }

@@ -7,6 +7,7 @@ import type { RefusalLog } from "../../core/limits/refusal-log.ts";
 import { isRequestLimitError } from "../../core/limits/request-limit-errors.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { shortId } from "../../core/values/audit.ts";
 import { HttpError } from "./reply.ts";
 
 interface Logged {
@@ -27,18 +28,24 @@ export function redactUrlTokens(target: string): string {
   return redacted === plain ? target : redacted;
 }
 
-/** People paste a secret where the accessor belongs. Its first digits suffice to find a token. */
-function withShortAccessor(text: string, { target }: Logged): string {
-  const id = /(?:\/acl\/token\/|[?&]accessor=)([\w-]{9,})/.exec(target)?.[1];
-  return id === undefined ? text : text.replaceAll(id, `${id.slice(0, 8)}<hidden>`);
+/**
+ * The ID of a session or a prepared query grants access, and people paste a secret where an accessor
+ * belongs. The first digits of each suffice to find the record.
+ */
+const sensitiveId =
+  /(?:\/acl\/token\/|\/session\/(?:destroy|renew|info)\/|[?&](?:accessor|acquire|release)=|\/v1\/query\/(?=[\da-f]{8}-))([\w-]{9,})/;
+
+function withShortId(text: string, { target }: Logged): string {
+  const id = sensitiveId.exec(target)?.[1];
+  return id === undefined ? text : text.replaceAll(id, shortId(id));
 }
 
 /** Matches every target that the two functions above would change. */
-const mayHoldSecret = /%|token[=/]|accessor=|\/acl\//i;
+const mayHoldSecret = /%|token[=/]|(?:accessor|acquire|release)=|\/(?:acl|session|query)\//i;
 
 function fieldsOf(request: Logged): Record<"method" | "url" | "from", string> {
   const { method, target, from } = request;
-  const url = mayHoldSecret.test(target) ? withShortAccessor(redactUrlTokens(target), request) : target;
+  const url = mayHoldSecret.test(target) ? withShortId(redactUrlTokens(target), request) : target;
   return { method, url, from: `${from.host}:${from.port}` };
 }
 
@@ -59,7 +66,7 @@ const unlogged: ReadonlySet<ErrorCode> = new Set([
 export function logError(context: { readonly logger: Logger }, request: Logged, error: unknown): void {
   if (error instanceof HttpError || (error instanceof AgentError && unlogged.has(error.code))) return;
   if (isRequestLimitError(error)) return;
-  context.logger.log("error", "Request error", { ...fieldsOf(request), error: withShortAccessor(messageOf(error), request) });
+  context.logger.log("error", "Request error", { ...fieldsOf(request), error: withShortId(messageOf(error), request) });
 }
 
 /** Logs that a body was refused for its size. `setting` is the key that allows a larger one. */

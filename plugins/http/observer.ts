@@ -82,7 +82,8 @@ export class RequestObserver {
       operation: request.method,
       // Without a route, nothing tells which parts of the path are secret.
       path: target === undefined ? "<hidden>" : redactedPath(target),
-      datacenter: query?.get("dc") || query?.get("datacenter"),
+      // The route of a write reports its datacenter itself, because it may ignore the parameter.
+      datacenter: audit === undefined ? query?.get("dc") || query?.get("datacenter") : undefined,
       from,
       secret,
       userAgent: request.header("user-agent"),

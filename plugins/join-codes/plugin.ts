@@ -45,8 +45,8 @@ export const joinCodesPlugin: InternalPlugin = {
 
 /** Consul does not have these routes. */
 function joinCodeRoutes({ agent, rpc }: InternalContext<undefined>): readonly Route[] {
-  const refuseOtherDatacenter = ({ query }: HttpRequest): void => {
-    if (!["", agent.config.datacenter].includes(query.get("dc")))
+  const refuseOtherDatacenter = (request: HttpRequest): void => {
+    if (parseWriteOptions(request, agent).datacenter !== undefined)
       throw new HttpError(400, "Only the agents of a datacenter manage its join codes. Ask one of them");
   };
   const admitted = (request: HttpRequest, permissions: readonly Permission[]) =>

@@ -137,7 +137,7 @@ async function requireOwnToken(owner: RepairContext, { kind, id }: Repair, neede
   throw refused(owner, `${reason}. ${remedy}, or use that agent's own HTTP API`);
 }
 
-/** `permit` throws to forbid the repair. `token` is stored with a maintenance. */
+/** `permit` throws to forbid the repair. `token` sends the change to the catalog, unless it is "". */
 async function carryOut(
   { agent: { local } }: RepairContext,
   repair: Repair,
@@ -158,7 +158,7 @@ async function carryOut(
       await local.setServiceMaintenance(id, enable, reason, token, permit);
       return { at: "agent" };
     case "service/deregister":
-      await local.deregisterService(id, permit);
+      await local.deregisterService(id, permit, token);
       return { at: "agent" };
     default:
       return unreachable(kind);

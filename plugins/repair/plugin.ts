@@ -23,6 +23,7 @@ import {
   parseWriteOptions,
   refuseNamespace,
 } from "../http/internal.ts";
+import { repairTarget } from "./audit.ts";
 import { RepairDispatcher } from "./repair.ts";
 import { redeemProofMethod, repairMethod } from "./wire.ts";
 
@@ -56,15 +57,14 @@ async function serve(agent: AgentApi, repairs: RepairDispatcher, request: HttpRe
   // A change that came as a GET would get past `allow_write_http_from`.
   if (request.method !== method) throw new HttpError(405, `method ${request.method} not allowed`, ["Allow", `OPTIONS,${method}`]);
   refuseNamespace(request);
-  const { at, runs } = await repairs.carryOut(
-    {
-      ...wanted,
-      ...(wanted.kind.endsWith("maintenance") && { enable: parseEnableParameter(request), reason: request.query.get("reason") }),
-      via: isOnThisMachine(request.from.host) ? [] : [request.from.host],
-      sparesCatalog: isEndpointBlocked(agent.config, "/v1/catalog/deregister"),
-    },
-    parseWriteOptions(request, agent),
-  );
+  const repair = {
+    ...wanted,
+    ...(wanted.kind.endsWith("maintenance") && { enable: parseEnableParameter(request), reason: request.query.get("reason") }),
+    via: isOnThisMachine(request.from.host) ? [] : [request.from.host],
+    sparesCatalog: isEndpointBlocked(agent.config, "/v1/catalog/deregister"),
+  };
+  request.audit?.targets.push(repairTarget(repair));
+  const { at, runs } = await repairs.carryOut(repair, parseWriteOptions(request, agent));
   return jsonReply(runs === undefined ? `{"At":"${at}"}` : checkRunsJson(runs), isPretty(request, agent));
 }
 

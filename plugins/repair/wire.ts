@@ -18,6 +18,7 @@ import {
   writeCall,
 } from "../../core/agent/internal.ts";
 import { AgentError, type ErrorCode, messageOf } from "../../core/plugin/mod.ts";
+import { repairTarget } from "./audit.ts";
 import type { AuthorizationProof, RedeemProofRequest } from "./proofs.ts";
 
 const methods = { carryOut: "Repair.CarryOut", redeem: "Repair.Redeem" };
@@ -37,7 +38,11 @@ export function repairMethod(carryOut: (repair: Repair, token: string) => Promis
     name: methods.carryOut,
     needs: "inside",
     async handle(args, { audit }) {
-      const reply = await runAndEncodeReply(() => carryOut(decodeRepair(args), args.text("Token")));
+      const reply = await runAndEncodeReply(() => {
+        const repair = decodeRepair(args);
+        audit?.targets.push(repairTarget(repair));
+        return carryOut(repair, args.text("Token"));
+      });
       if (audit !== undefined) audit.errorCode = reply["Code"] as string | undefined;
       return reply;
     },

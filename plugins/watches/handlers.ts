@@ -10,6 +10,7 @@ import type { CommandLine, ProcessResult } from "../../core/ports/process-runner
 import type { Cancel } from "../../core/types/cancel.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { type Bytes, text, utf8 } from "../../core/values/bytes.ts";
+import { redactUrl, redactUrls } from "../../core/values/redact-url.ts";
 import type { HttpHandlerConfig, WatchHandler } from "./definition.ts";
 import type { WatchUpdate } from "./watch.ts";
 
@@ -40,9 +41,9 @@ export async function runHandler(
 ): Promise<string | undefined> {
   switch (handler.kind) {
     case "program":
-      return runProgram(handler.argv, handler.argv, news, ports, cancel);
+      return runProgram(handler.argv, handler.argv.map(redactUrls), news, ports, cancel);
     case "script":
-      return runProgram({ line: handler.script, shell: "user" }, handler.script, news, ports, cancel);
+      return runProgram({ line: handler.script, shell: "user" }, redactUrls(handler.script), news, ports, cancel);
     case "http":
       return sendNews(handler.request, news, ports, cancel);
     default:
@@ -106,8 +107,9 @@ async function sendNews(
     logger.log("error", "Failed to setup http watch", { error });
     return error;
   }
+  const watch = redactUrl(path);
   const failed = (error: string): string => {
-    logger.log("error", "Failed to invoke http watch handler", { watch: path, error });
+    logger.log("error", "Failed to invoke http watch handler", { watch, error: redactUrls(error.replaceAll(path, watch)) });
     return withoutUrls(error.replaceAll(path, "URL"));
   };
   if (httpClient === undefined) return failed("this runtime has no HTTP client");
@@ -128,11 +130,11 @@ async function sendNews(
     });
     const output = captured(response.body.subarray(-outputBytesMax), response.body.length);
     if (response.status >= 200 && response.status <= 299) {
-      logger.log("debug", "http watch handler output", { watch: path, output });
+      logger.log("debug", "http watch handler output", { watch, output });
       return undefined;
     }
     const status = `${response.status} ${response.statusText}`;
-    logger.log("error", "http watch handler failed with output", { watch: path, status, output });
+    logger.log("error", "http watch handler failed with output", { watch, status, output });
     return `its URL responded with the status ${response.status}`;
   } catch (error) {
     return cancel.aborted ? undefined : failed(messageOf(error));

@@ -121,9 +121,9 @@ describe("the audit log of a server and a client agent with ACLs", () => {
   it("a registration with a client agent is audited there, and its sync at the server", async () => {
     await send(client, "PUT /v1/agent/service/register", { Name: "web", ID: "web-1" });
     await send(client, "PUT /v1/agent/service/maintenance/web-1?enable=true");
-    await clientLog.find("PUT /v1/agent/service/register [set service web-1] success");
-    await clientLog.find("PUT /v1/agent/service/maintenance/web-1 [enable-maintenance service web-1] success");
-    await serverLog.find("Catalog.Register [set service web-1] success");
+    await clientLog.find("PUT /v1/agent/service/register [set service web] success");
+    await clientLog.find("PUT /v1/agent/service/maintenance/web-1 [enable-maintenance service web] success");
+    await serverLog.find("Catalog.Register [set service web] success");
   });
 
   it("a server audits events and restores that arrive on its server port", async () => {
@@ -260,6 +260,15 @@ describe("the audit log in a cluster", () => {
     assert.equal((await near.find("PUT /v1/kv/dc2 [set key dc2] success")).request.datacenter, "dc2");
     assert.equal((await far.find("KVS.Apply [set key dc2] success")).node, "s2");
     assert.equal(quiet.text(), "");
+
+    // A server does not decode the reply to a call that it forwards, which here is a conflict.
+    const [host = "", port] = (await send(first, "GET /v1/status/leader")).split(":");
+    const stream = await connectTo({ host, port: Number(port) });
+    stream.write(Uint8Array.of(firstByte.consul));
+    const args = { Datacenter: "dc2", Op: "cas", DirEnt: { Key: "dc2" } };
+    await callOnce(stream, { clock: new VirtualClock(), timeout: 1000 }, "KVS.Apply", args);
+    await near.find("KVS.Apply unknown forwarded");
+    await far.find("KVS.Apply [cas key dc2] failure conflict");
   });
 });
 

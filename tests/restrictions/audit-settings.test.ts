@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { managementSecret } from "../support/acl.ts";
 import { assert, describe, it, itExceptOn } from "../support/harness.ts";
 import { temporaryFolder } from "../support/system.ts";
-import { type Json, MemoryCluster, manage, send } from "./memory-cluster.ts";
+import { createToken, type Json, MemoryCluster, manage, send } from "./memory-cluster.ts";
 
 /**
  * Runs a server whose block `audit` has `settings`, and the sinks "a" and "b" with `sinkSettings`.
@@ -76,10 +76,37 @@ describe("the block audit", () => {
       `rotated audit files with the mode ${mode ?? "unset"} have the mode ${bits.toString(8)}`,
       async () => {
         const { folder, files } = await runServer({ enabled: true }, { mode, rotate_bytes: 1, rotate_max_files: 1 });
-        assert.deepEqual(
-          files.map((file) => statSync(join(folder, file)).mode & 0o777),
-          [bits, bits, bits, bits],
-        );
+        const modes = files.map((file) => statSync(join(folder, file)).mode & 0o777);
+        assert.deepEqual(modes, Array(6).fill(bits));
       },
     );
+
+  it("a caller without a valid token cannot rotate a write out of the audit log, whatever it sends", async () => {
+    const folder = temporaryFolder();
+    const auditOf = (name: string) => ({
+      audit: { enabled: true, sink: { main: { path: join(folder, `${name}.json`), rotate_bytes: 4096, rotate_max_files: 1 } } },
+    });
+    const cluster = new MemoryCluster();
+    const server = await cluster.startServer("server", auditOf("server"));
+    const client = await cluster.startClient("client", server, auditOf("client"));
+    await client.api.tokens.set("default", (await createToken(server, "node:client:read")).SecretID);
+    await cluster.pass(5000);
+    await manage(client, "DELETE kv/the-evidence");
+
+    const requests: readonly (readonly [line: string, body?: unknown])[] = [
+      ["PUT catalog/register", { Node: "server", SkipNodeUpdate: true }],
+      ["PUT catalog/deregister", { Node: "server", ServiceID: "missing" }],
+      [`PUT session/destroy/${crypto.randomUUID()}`],
+      [`DELETE query/${crypto.randomUUID()}`],
+      ["PUT kv/denied", "value"],
+      ["GET kv/denied"],
+    ];
+    for (const [line, body] of requests)
+      for (const secret of ["", "invalid"]) for (let count = 0; count < 25; count++) await send(client, secret, line, body);
+    await cluster.stop();
+
+    const kept = readdirSync(folder).filter((file) => readFileSync(join(folder, file), "utf8").includes("the-evidence"));
+    assert.deepEqual(kept.map((file) => file.replace(/\d{19}/, "TIME")).sort(), ["client-TIME.json", "server-TIME.json"]);
+    assert.equal(readdirSync(folder).filter((file) => file.startsWith("server-other-")).length, 2);
+  });
 });

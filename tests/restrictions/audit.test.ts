@@ -117,7 +117,7 @@ describe("the audit events of a server and a client agent", () => {
       (Verb) => [{ KV: { Verb, Key: "w" } }, `${Verb} key w`] as const,
     ),
     ...["set", "cas", "delete", "delete-cas"].flatMap((Verb) => [
-      [{ Node: { Verb, Node: node } }, `${Verb} node db`] as const,
+      [{ Node: { Verb, Node: { ...node, Node: "spare" } } }, `${Verb} node spare`] as const,
       [{ Service: { Verb, Node: "db", Service: { ID: "pg", Service: "pg" } } }, `${Verb} service pg`] as const,
       [{ Check: { Verb, Check: check } }, `${Verb} check disk`] as const,
     ]),
@@ -239,6 +239,118 @@ describe("the audit events of a server and a client agent", () => {
     assert.match(audited.map(summaryOf).join("\n"), /^Catalog.Register .*\[set service web\]/m);
   });
 
+  /** The targets of the first event with this protocol that `act` causes. */
+  async function targetsOf(protocol: "http" | "rpc", act: () => Promise<unknown>): Promise<string[]> {
+    const event = (await eventsOf(act)).find((found) => found.protocol === protocol);
+    return (event?.targets ?? []).map(({ action, kind, name, id }) => [action, kind, name, id].filter(Boolean).join(" "));
+  }
+
+  const hostId = "7f0c3b1e-5a44-4d0b-9a55-0c1d2e3f4a5b";
+  const host = { Node: "host", ID: hostId, Address: "10.9.0.2" };
+  const cart = { ID: "i-1", Service: "cart" };
+  const effects: readonly (readonly [what: string, line: string, body: unknown, targets: readonly string[]])[] = [
+    ["deregisters a service", "PUT catalog/deregister", { Node: "host", ServiceID: "i-1" }, ["delete service cart i-1"]],
+    ["deregisters a check", "PUT catalog/deregister", { Node: "host", CheckID: "c-1" }, ["delete check alive c-1"]],
+    ["deregisters a node", "PUT catalog/deregister", { Node: "host" }, [`delete node host ${hostId}`, "delete service cart i-1"]],
+    [
+      "gives an ID to another service",
+      "PUT catalog/register",
+      { ...host, SkipNodeUpdate: true, Service: { ...cart, Service: "pay" } },
+      ["set service pay i-1", "delete service cart i-1"],
+    ],
+    [
+      "creates a node despite SkipNodeUpdate",
+      "PUT catalog/register",
+      { Node: "ghost", SkipNodeUpdate: true },
+      ["set node ghost"],
+    ],
+    [
+      "deletes a service under a false name",
+      "PUT txn",
+      [{ Service: { Verb: "delete", Node: "host", Service: { ...cart, Service: "harmless" } } }],
+      ["delete service cart i-1"],
+    ],
+    [
+      "renames a node",
+      "PUT catalog/register",
+      { ...host, Node: "renamed" },
+      [`set node renamed ${hostId}`, `delete node host ${hostId}`, "delete service cart i-1"],
+    ],
+  ];
+  for (const [what, line, body, targets] of effects)
+    it(`a server's audit event names each affected record by name and ID if a write ${what}`, async () => {
+      await manage(server, "PUT catalog/register", {
+        ...host,
+        Service: cart,
+        Check: { CheckID: "c-1", Name: "alive", ServiceID: "i-1" },
+      });
+      assert.deepEqual(await targetsOf("rpc", () => manage(client, line, body)), targets);
+    });
+
+  it("a server's audit event has the name of a policy, query or session that is deleted by its ID", async () => {
+    const policy = await manage(client, "PUT acl/policy", { Name: "old" });
+    const query = await manage(client, "POST query", { Name: "old", Service: { Service: "pg" } });
+    const session = await manage(client, "PUT session/create", { Name: "old", Node: "server" });
+    for (const [line, target] of [
+      [`DELETE acl/policy/${policy.ID}`, `delete policy old ${policy.ID}`],
+      [`DELETE query/${query.ID}`, `delete query old ${short(query.ID)}`],
+      [`PUT session/destroy/${session.ID}`, `delete session old ${short(session.ID)}`],
+    ] as const)
+      assert.deepEqual(await targetsOf("rpc", () => manage(client, line)), [target]);
+  });
+
+  it("an agent's audit events name its services, sidecars and checks by name and ID", async () => {
+    const Check = { CheckID: "c-2", Name: "alive", TTL: "1h" };
+    const Connect = { SidecarService: { Check: { CheckID: "c-3", Name: "proxy", TTL: "1h" } } };
+    const sidecar = "service shop-sidecar-proxy i-2-sidecar-proxy";
+    for (const [line, body, targets] of [
+      [
+        "PUT agent/service/register",
+        { Name: "shop", ID: "i-2", Port: 80, Check, Connect },
+        ["set service shop i-2", `set ${sidecar}`, "set check proxy c-3", "set check alive c-2"],
+      ],
+      ["PUT agent/check/fail/c-2", undefined, ["set-critical check alive c-2"]],
+      ["PUT agent/check/update/c-2", { Status: "passing" }, ["set-passing check alive c-2"]],
+      ["PUT agent/check/deregister/c-2", undefined, ["delete check alive c-2"]],
+      ["PUT agent/service/deregister/i-2", undefined, ["delete service shop i-2", `delete ${sidecar}`]],
+    ] as const)
+      assert.deepEqual(await targetsOf("http", () => manage(client, line, body)), targets);
+  });
+
+  for (const [line, target] of [
+    ["PUT agent/service/deregister/i-3", "service i-3"],
+    ["PUT agent/on/client/service/deregister/i-3", "service i-3"],
+    ["PUT agent/check/deregister/c-4", "check c-4"],
+    ["PUT agent/service/maintenance/i-3?enable=false", "check _service_maintenance:i-3"],
+  ] as const)
+    it(`a server attributes ${line} to the token of its caller, and not to that of the registration`, async () => {
+      const owner = await createToken(server, "service:till:write");
+      const remover = await createToken(server, "service:till:write");
+      const service = { Name: "till", ID: "i-3", Check: { CheckID: "c-4", TTL: "1h" } };
+      await send(client, owner.SecretID, "PUT agent/service/register", service);
+      await send(client, owner.SecretID, "PUT agent/service/maintenance/i-3?enable=true");
+
+      const audited = await eventsOf(() => send(client, remover.SecretID, line));
+      const removals = audited.filter(({ operation }) => operation === "Catalog.Deregister");
+      assert.deepEqual(
+        removals.map(({ token, targets: [first] }) => [token?.accessorId, `${first?.kind} ${first?.id}`]),
+        [[remover.AccessorID, target]],
+      );
+      await manage(client, "PUT agent/service/register", service);
+      await manage(client, "PUT agent/service/deregister/i-3");
+    });
+
+  it("an audit event has the local datacenter if its route ignores ?dc", async () => {
+    const audited = await eventsOf(async () => {
+      await manage(server, "PUT catalog/register?dc=staging", node);
+      await manage(server, "PUT agent/maintenance?enable=false&dc=staging");
+    });
+    assert.deepEqual(
+      audited.map(({ datacenter }) => datacenter ?? "dc1"),
+      ["dc1", "dc1"],
+    );
+  });
+
   it("the life of a token is audited with its accessor ID, and a logout with the token that it deletes", async () => {
     const issuer = await testIssuer();
     await manage(client, "PUT acl/auth-method", { Name: "sso", Type: "jwt", Config: { JWTValidationPubKeys: [issuer.pem] } });
@@ -255,11 +367,15 @@ describe("the audit events of a server and a client agent", () => {
     });
     const atServer = audited.filter(({ protocol }) => protocol === "rpc");
     assert.deepEqual(atServer.map(summaryOf), [
-      `ACL.TokenClone [clone token ${short(intern.AccessorID)}] [set token ${clone.AccessorID}] success`,
-      `ACL.TokenDelete [delete token ${short(clone.AccessorID)}] success`,
-      `ACL.Login [login auth-method sso] [set token ${login.AccessorID}] success`,
-      "ACL.Logout success",
+      `ACL.TokenClone [clone token ${short(intern.AccessorID)}] [set token intern] success`,
+      "ACL.TokenDelete [delete token intern] success",
+      `ACL.Login [login auth-method sso] [set token ${login.Description}] success`,
+      `ACL.Logout [delete token ${login.Description}] success`,
     ]);
+    assert.deepEqual(
+      atServer.map(({ targets }) => targets.at(-1)?.id),
+      [clone.AccessorID, clone.AccessorID, login.AccessorID, login.AccessorID],
+    );
     assert.equal(atServer.at(-1)?.token?.accessorId, login.AccessorID);
   });
 

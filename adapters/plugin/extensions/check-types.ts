@@ -1,6 +1,5 @@
 /** `addCheckType`: a kind of health check that definitions select with `type`. */
 import { timedOutOutput, truncateOutput } from "../../../core/agent/checks/output.ts";
-import { redactUrls } from "../../../core/agent/local/shown-definition.ts";
 import type { CheckDefinition } from "../../../core/config/definitions/definitions.ts";
 import { validateCheckTypeName } from "../../../core/config/definitions/validate.ts";
 import { messageOf } from "../../../core/errors/errors.ts";
@@ -15,6 +14,7 @@ import { pauseAwareClock } from "../../../core/ports/clock.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Json } from "../../../core/types/json.ts";
+import { redactUrls } from "../../../core/values/redact-url.ts";
 import { boolean, callback, nonEmpty, oneOf, parseFields, type Rules, rule } from "../../../core/values/rules.ts";
 import { applySchema, type Schema, schemaRule } from "../support/schema.ts";
 import type { PluginScope } from "../support/scope.ts";

@@ -21,6 +21,7 @@ import { sameName } from "../../values/names.ts";
 
 type CatalogReader = Pick<Catalog, "evaluate">;
 
+const skipped: CommandResult = { kind: "done", isSkipped: true };
 const meshWrite: Permission = { resource: "mesh", action: "write" };
 
 /**
@@ -47,7 +48,7 @@ export function permissionsForCommand(
     case "sessionCreate":
       return [toWrite("session", command.session.node)];
     case "sessionDestroy":
-      return permissionsForSession(command.id, catalog) ?? { kind: "done" };
+      return permissionsForSession(command.id, catalog) ?? skipped;
     case "coordinates":
       return command.updates.map(({ node }) => toWrite("node", node));
     case "barrier":
@@ -210,7 +211,7 @@ function needsOfRegister(
 
   const keepsNode = command.skipNodeUpdate && rows.node(node) !== undefined;
   const needs = [...(service ? needsOfService(node, service, rows) : []), ...(keepsNode ? [] : needsOfNode(command, rows))];
-  if (command.checks.length === 0) return needs.length > 0 || authorizer.allows("node", "write", node) ? needs : { kind: "done" };
+  if (command.checks.length === 0) return needs.length > 0 || authorizer.allows("node", "write", node) ? needs : skipped;
   const written = new Set(service && [instanceKey(node, service)]);
   for (const check of command.checks) {
     const ofNode = service === undefined && reportsFailure(node, check, rows) ? [toWrite("node", node)] : undefined;

@@ -12,10 +12,11 @@
  * that is missing for a moment would be deregistered. Two things belong to the leader and are left
  * alone: the service `consul` on servers, and the check `serfHealth`.
  *
- * Each service and check is sent and removed with its own token. The agent token reads the catalog,
- * sends the node and removes entries that it does not have locally. A denied write is tried again
- * after the next comparison. Because tokens expire, the agent token also reports a failure or a
- * removal whose own token is denied, but only for that registration's own row (row-owners.ts).
+ * Each service and check is sent with its own token, and removed with that of the caller who asked
+ * for the removal, if there is one. The agent token reads the catalog, sends the node and removes
+ * entries that it does not have locally. A denied write is tried again after the next comparison.
+ * Because tokens expire, the agent token also reports a failure or a removal whose own token is
+ * denied, but only for that registration's own row (row-owners.ts).
  *
  * A request that has changed something waits in `sent` until the catalog has it (sync-waiters.ts).
  */
@@ -42,7 +43,7 @@ import type { StringMap } from "../../types/json.ts";
 import { NameMap, sameName } from "../../values/names.ts";
 import { deepEqual } from "../../values/same.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
-import { checkKey, type LocalState, serviceKey } from "./local.ts";
+import { checkKey, type LocalState, type Removal, serviceKey } from "./local.ts";
 import { RowOwners } from "./row-owners.ts";
 import { SyncWaiters } from "./sync-waiters.ts";
 import { SyncWarnings } from "./sync-warnings.ts";
@@ -416,13 +417,7 @@ export class AntiEntropy {
       this.#write({ kind: "deregister", node: node().node, ...subject, now: clock.wall() }, token).catch((error: unknown) =>
         alreadyGone.test(messageOf(error)) ? undefined : Promise.reject(error),
       );
-    const entry = removed.get(id);
-    const token = this.#tokenOf(entry);
-    const agentToken = this.#tokenOf(undefined);
-    let denial = await removeWith(token);
-    // The token may have been deleted together with its service.
-    if (denial !== undefined && entry !== undefined && token !== agentToken && (await this.#ownerOf(entry)) === "same")
-      denial = await removeWith(agentToken);
+    const denial = await this.#removeWithAnyToken(removed.get(id), removeWith);
     removed.delete(id);
     if (denial === undefined || !(isService ? this.#state.services : this.#state.checks).has(id)) this.#owners.forget(kind, id);
     // The catalog removes checks with their service, also those of a new service with its ID.
@@ -431,6 +426,32 @@ export class AntiEntropy {
     this.#waiters.release(latest, [isService ? serviceKey(id) : checkKey(id)]);
     const denied = `${isService ? "Service" : "Check"} deregistration`;
     this.#report(denial, { done: `Deregistered ${kind}`, denied }, { [kind]: id });
+  }
+
+  /**
+   * Tries each token that may remove an entry, because a token may have been deleted together with
+   * its service. The servers' audit log names the token, so if a caller has asked for the removal,
+   * that of the registration comes last.
+   */
+  async #removeWithAnyToken(
+    entry: ((LocalService | LocalCheck) & Removal) | undefined,
+    removeWith: (token: string) => Promise<Denial>,
+  ): Promise<Denial> {
+    const agentToken = this.#tokenOf(undefined);
+    if (entry === undefined) return removeWith(agentToken);
+
+    const { requester } = entry;
+    const ownToken = this.#tokenOf(entry);
+    const tokens = requester === undefined ? [ownToken, agentToken] : [requester || agentToken, agentToken, ownToken];
+    let denial: Denial;
+    for (const token of new Set(tokens)) {
+      const isLent = token !== ownToken && token !== requester;
+      if (isLent && (await this.#ownerOf(entry)) !== "same") continue;
+
+      denial = await removeWith(token);
+      if (denial === undefined) break;
+    }
+    return denial;
   }
 
   /** Returns the owner of the row with a denied registration's ID, which may have changed. */

@@ -24,6 +24,14 @@ export interface ServiceDefaultsMerger {
   touch(id: string): void;
 }
 
+/** Why a service or check was removed. */
+export interface Removal {
+  /** True if its check was critical for too long. */
+  readonly isReaped?: boolean;
+  /** The secret of the caller who asked for it, or "" if that is unknown. Undefined if nobody did. */
+  readonly requester?: string | undefined;
+}
+
 /** Services and checks have separate IDs. These keys let them share a map. */
 export const serviceKey = (id: string): string => `service ${id}`;
 export const checkKey = (id: string): string => `check ${id}`;
@@ -40,8 +48,8 @@ export class LocalState {
   readonly #outOfSyncServices = new Set<string>();
   readonly #outOfSyncChecks = new Set<string>();
   /** Services that were deleted here, and may still be in the catalog. Others have no entry. */
-  readonly removedServices = new NameMap<(LocalService & { readonly isReaped?: true }) | undefined>();
-  readonly removedChecks = new NameMap<LocalCheck | undefined>();
+  readonly removedServices = new NameMap<(LocalService & Removal) | undefined>();
+  readonly removedChecks = new NameMap<(LocalCheck & Removal) | undefined>();
   /** Checks of which only the output has changed. Sending it may wait (check_update_interval). */
   readonly deferredOutputs = new Set<string>();
   /** Checks that still have their initial status, because they have had no result. */
@@ -142,11 +150,11 @@ export class LocalState {
   }
 
   /** Returns false if there is no such service. The caller must remove its checks. */
-  removeService(id: string, isReaped = false): boolean {
+  removeService(id: string, removal: Removal = {}): boolean {
     const entry = this.#services.get(id);
     if (!this.#services.delete(id)) return false;
     this.#outOfSyncServices.delete(id);
-    this.removedServices.set(id, entry && isReaped ? { ...entry, isReaped } : entry);
+    this.removedServices.set(id, entry && { ...entry, ...removal });
     this.#defaults?.touch(id);
     this.#changed();
     return true;
@@ -161,7 +169,7 @@ export class LocalState {
     this.#changed();
   }
 
-  removeCheck(id: string): void {
+  removeCheck(id: string, removal: Removal = {}): void {
     const entry = this.#checks.get(id);
     if (entry === undefined) return;
     this.#checks.delete(id);
@@ -170,7 +178,7 @@ export class LocalState {
     this.#outOfSyncChecks.delete(id);
     this.deferredOutputs.delete(id);
     this.untestedChecks.delete(id);
-    this.removedChecks.set(id, entry);
+    this.removedChecks.set(id, { ...entry, ...removal });
     this.#changed();
   }
 

@@ -38,6 +38,7 @@ import type { Clock, Random, Timer } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
 import type { Logger } from "../../ports/telemetry.ts";
 import { NameMap, sameName } from "../../values/names.ts";
+import { redactUrls } from "../../values/redact-url.ts";
 import { checkCannotRun } from "../../warnings/configuration.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
@@ -55,9 +56,9 @@ import {
 } from "./definition.ts";
 import type { PersistedTtlState } from "./file-formats.ts";
 import { type FileChanges, GroupCommit } from "./group-commit.ts";
-import { checkKey, type LocalState, serviceKey } from "./local.ts";
+import { checkKey, type LocalState, type Removal, serviceKey } from "./local.ts";
 import type { LocalPersistence } from "./persisted.ts";
-import { redactDefinition, redactUrls } from "./shown-definition.ts";
+import { redactDefinition } from "./shown-definition.ts";
 import { TtlStateWriter } from "./ttl-states.ts";
 
 /** The web UI polls the runs of a check through gossip datagrams, so the answer has to be small. */
@@ -152,9 +153,13 @@ export class Registrations implements LocalApi {
     });
   }
 
-  deregisterService(id: string, permit?: PermissionGuard): Promise<void> {
+  deregisterService(id: string, permit?: PermissionGuard, requester?: string): Promise<void> {
     const sent = () => this.#sent(this.#serviceKey(id), this.#serviceKey(sidecarName(id)));
-    return this.#change((files) => this.#deregisterService(files, this.#state.serviceId(id)), permit, sent);
+    return this.#change((files) => this.#deregisterService(files, this.#state.serviceId(id), { requester }), permit, sent);
+  }
+
+  isSidecar(id: string): boolean {
+    return this.#sidecars.has(this.#state.serviceId(id));
   }
 
   async registerCheck(given: CheckDefinition, permit?: PermissionGuard): Promise<void> {
@@ -165,9 +170,9 @@ export class Registrations implements LocalApi {
     return this.#change((files) => this.#registerCheck(files, given), permit, sent);
   }
 
-  deregisterCheck(id: string, permit?: PermissionGuard): Promise<void> {
+  deregisterCheck(id: string, permit?: PermissionGuard, requester?: string): Promise<void> {
     const sent = () => this.#sent(this.#checkKey(id));
-    return this.#change((files) => this.#deregisterCheck(files, this.#state.checkId(id)), permit, sent);
+    return this.#change((files) => this.#deregisterCheck(files, this.#state.checkId(id), { requester }), permit, sent);
   }
 
   async awaitRemoval(kind: "service" | "check", id: string): Promise<void> {
@@ -242,7 +247,7 @@ export class Registrations implements LocalApi {
     const { definition, fields, checks } = accepted;
     const kept = new Set(checks.map(({ id }) => this.#state.checkId(id)));
     for (const { check } of replacesChecks ? this.#state.checksOf(fields.id) : this.#checksOfFormerOwner(accepted))
-      if (!kept.has(check.checkId)) this.#deregisterCheck(files, check.checkId);
+      if (!kept.has(check.checkId)) this.#deregisterCheck(files, check.checkId, { requester: definition.token });
     this.#setService(accepted);
     files.saveService(definition, fields.id);
     for (const given of checks) {
@@ -302,11 +307,11 @@ export class Registrations implements LocalApi {
     else this.#sidecars.delete(fields.id);
   }
 
-  #deregisterService(files: FileChanges, id: string, isReaped = false): void {
+  #deregisterService(files: FileChanges, id: string, removal: Removal = {}): void {
     const sidecar = this.#state.serviceId(sidecarName(id));
-    if (this.#sidecars.has(sidecar)) this.#deregisterService(files, sidecar);
+    if (this.#sidecars.has(sidecar)) this.#deregisterService(files, sidecar, { requester: removal.requester });
     files.forgetService(id, this.#sidecars.delete(id));
-    const known = this.#state.removeService(id, isReaped);
+    const known = this.#state.removeService(id, removal);
     for (const { check } of this.#state.checksOf(id)) this.#deregisterCheck(files, check.checkId);
     if (!known) this.#options.logger.log("warn", "Failed to deregister service: Service does not exist", { service: id });
   }
@@ -348,17 +353,17 @@ export class Registrations implements LocalApi {
     requireScriptAllowed(check, from, this.#options.config());
   }
 
-  #deregisterCheck(files: FileChanges, id: string): void {
-    this.#removeCheck(id);
+  #deregisterCheck(files: FileChanges, id: string, removal?: Removal): void {
+    this.#removeCheck(id, removal);
     files.forgetCheck(id);
   }
 
-  #removeCheck(id: string): void {
+  #removeCheck(id: string, removal?: Removal): void {
     this.#runner?.remove(id);
     this.#deferred.get(id)?.cancel();
     this.#deferred.delete(id);
     this.#ttlStates.forget(id);
-    this.#state.removeCheck(id);
+    this.#state.removeCheck(id, removal);
     this.#options.warnings?.clear(checkCannotRun, id);
   }
 
@@ -465,7 +470,7 @@ export class Registrations implements LocalApi {
         service: serviceId,
         check: checkId,
       });
-      this.#deregisterService(files, serviceId, true);
+      this.#deregisterService(files, serviceId, { isReaped: true });
     };
     // A failed write is logged and tried again.
     await this.#commits.add(reap).catch(() => undefined);
@@ -716,7 +721,7 @@ export class Registrations implements LocalApi {
       );
       const { checkId: id, name, notes, serviceId } = check;
       this.#saveCheck(files, checkDefinition({ id, name, notes, serviceId, token }));
-    } else this.#deregisterCheck(files, this.#state.checkId(check.checkId));
+    } else this.#deregisterCheck(files, this.#state.checkId(check.checkId), { requester: token });
   }
 }
 

@@ -2,6 +2,7 @@
 import type { CheckRunReport } from "../../api/local.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { unreachable } from "../../errors/errors.ts";
+import { redactUrl } from "../../values/redact-url.ts";
 import { type CheckPlan, planCheck } from "../checks/plan.ts";
 
 /** `definition` is undefined for a check that nothing triggers, such as that of maintenance. */
@@ -23,7 +24,7 @@ export function redactDefinition(type: string, definition: CheckDefinition | und
 function targetOf(kind: CheckPlan["kind"], definition: CheckDefinition): string {
   switch (kind) {
     case "http":
-      return definition.http.replace(/[?#].*/s, "").replace(/^([^/]*\/\/)?[^/]*@/, "$1");
+      return redactUrl(definition.http);
     case "tcp":
     case "udp":
     case "grpc":
@@ -43,9 +44,4 @@ function targetOf(kind: CheckPlan["kind"], definition: CheckDefinition): string 
     default:
       return unreachable(kind);
   }
-}
-
-/** The output of a check quotes its URL. This leaves out the user and the query there, too. */
-export function redactUrls(output: string): string {
-  return output.replace(/(:\/\/)(?:[^\s/?]*@)?([^\s?]*)\S*?(?="?:?(?:\s|$))/g, "$1$2");
 }

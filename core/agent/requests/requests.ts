@@ -17,7 +17,7 @@ import { type Address, formatAddress } from "../../ports/net.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import type { AuditEvent, AuditTarget, AuditToken } from "../../types/audit.ts";
 import type { Millis } from "../../types/ids.ts";
-import { AuditDetails } from "../../values/audit.ts";
+import { AuditDetails, auditTarget } from "../../values/audit.ts";
 import { oneLine } from "../../values/one-line.ts";
 import { secretCharactersMax } from "../acl/secret-map.ts";
 import { RequestCounts } from "./counts.ts";
@@ -34,6 +34,16 @@ const auditFlushTimeout: Millis = 3000;
 /** Callers choose the length of names, and the number of checks in a registration. */
 const textLengthMax = 1024;
 const targetsMax = 256;
+
+/** After these, a write may or may not have taken effect. */
+const unknownOutcomeCodes: ReadonlySet<string> = new Set([
+  "timeout",
+  "cancelled",
+  "connection-closed",
+  "closed",
+  "leadership-lost",
+  "forwarded",
+]);
 
 export interface RequestMonitorOptions extends CallerIdentitiesOptions {
   readonly clock: Clock;
@@ -150,15 +160,18 @@ export class RequestMonitor implements RequestsApi {
     const { protocol, duration, from, operation, path, userAgent, status, audit } = request;
     const datacenter = audit?.datacenter ?? request.datacenter;
     const time = this.#options.clock.wall();
+    const remoteNodes = this.#identities.nodesAt(sourceOf(from));
+    const hasPublicSecret = this.#identities.isAnonymous(request.secret);
+    const token = await this.#tokenOf(request);
     const event: AuditEvent = {
       time,
       duration,
       protocol,
       remoteAddress: remoteAddressOf(from),
-      remoteNodes: this.#identities.nodesAt(sourceOf(from)),
+      remoteNodes,
       userAgent: userAgent && cut(userAgent),
-      isAnonymous: this.#identities.isAnonymous(request.secret),
-      token: await this.#tokenOf(request),
+      isAnonymous: hasPublicSecret || (this.#options.hasAcls && token === undefined),
+      token,
       operation: cut(operation),
       path: path && cut(path),
       datacenter: datacenter ? cut(datacenter) : undefined,
@@ -196,13 +209,20 @@ function errorCodeOf({ audit, errorCode }: FinishedRequest): string | undefined 
 function outcomeOf(request: FinishedRequest): AuditEvent["outcome"] {
   const errorCode = errorCodeOf(request);
   if (errorCode === undefined) return "success";
+  if (unknownOutcomeCodes.has(errorCode)) return "unknown";
   return errorCode === "permission-denied" ? "denied" : "failure";
 }
 
 function boundedTargets(targets: readonly AuditTarget[]): readonly AuditTarget[] {
-  const kept = targets.slice(0, targetsMax).map(({ kind, name, action, node }) => {
-    return { kind, name: cut(name), action: cut(action), ...(node !== undefined && { node: cut(node) }) };
-  });
+  const kept = targets.slice(0, targetsMax).map(({ kind, name, id, action, node }) =>
+    auditTarget({
+      kind,
+      name: cut(name),
+      id: cut(id ?? ""),
+      action: cut(action),
+      ...(node !== undefined && { node: cut(node) }),
+    }),
+  );
   const omitted = targets.length - kept.length;
   return omitted === 0 ? kept : [...kept, { kind: "omitted", name: `${omitted} more`, action: "" }];
 }

@@ -119,8 +119,6 @@ function targetInArguments(method: string, args: Fields): AuditTarget | undefine
       return { kind: "server", name: text("Address"), action: "delete" };
     case "Operator.RaftRemovePeerByID":
       return { kind: "server", name: text("ID"), action: "delete" };
-    case "Repair.CarryOut":
-      return { kind: "repair", name: text("ID"), action: text("Kind"), node: text("Node") };
     default:
       return undefined;
   }

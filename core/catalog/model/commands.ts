@@ -245,7 +245,8 @@ export type TxnResult =
 
 /** The result of applying a command. `rejected` is an expected outcome, with Consul's own text. */
 export type CommandResult =
-  | { readonly kind: "done" }
+  /** `isSkipped` means that the command would change nothing, and was kept out of the log. */
+  | { readonly kind: "done"; readonly isSkipped?: true }
   /** Whether a command that has a condition took effect. */
   | { readonly kind: "conditional"; readonly isApplied: boolean }
   | { readonly kind: "session"; readonly id: string }

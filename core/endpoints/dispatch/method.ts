@@ -1,7 +1,7 @@
 /** The common parts of all methods: a handler on the server, and a call on the client. */
 
 import type { AclApi } from "../../api/acl.ts";
-import { auditCommand } from "../../api/audit.ts";
+import { type AuditContext, auditCommand } from "../../api/audit.ts";
 import type { BlockingOptions, ReadOptions, StoreApi, WriteOptions } from "../../api/store.ts";
 import type { Command, CommandResult } from "../../catalog/model/commands.ts";
 import type { Fields } from "../../codec/fields.ts";
@@ -17,7 +17,7 @@ import type { Struct } from "../wire/values.ts";
 export type NamedHandler = readonly [method: string, handler: RpcHandler];
 
 /** The parts of a server that handlers use. */
-export interface HandlerContext {
+export interface HandlerContext extends AuditContext {
   /** Here and in `store`, a call without a token is anonymous, whatever tokens the server has. */
   readonly acl: AclApi;
   readonly store: StoreApi;
@@ -84,13 +84,13 @@ export const doneResult: CommandResult = { kind: "done" };
  * and with `rejected` if the catalog refuses the command.
  */
 export async function writeCommandForRpc(
-  { store }: HandlerContext,
+  served: HandlerContext,
   command: Command,
   args: Fields,
   call: RpcCall,
 ): Promise<CommandResult> {
   const options = writeOptionsOf(args, call);
-  const result = await auditCommand(call, command, store.write(command, options));
+  const result = await auditCommand(served, command, call, served.store.write(command, options));
   if (result.kind === "rejected") throw rejected(result.message);
   return result;
 }

@@ -27,7 +27,12 @@ export function withDatacenterForwarding(
   const forwarded = (handler: RpcHandler): RpcHandler => {
     return async (args, call) => {
       const datacenter = args.text("Datacenter");
-      return datacenter === "" || datacenter === own ? handler(args, call) : forward(datacenter, call.method, args, call.cancel);
+      if (datacenter === "" || datacenter === own) return handler(args, call);
+
+      const reply = await forward(datacenter, call.method, args, call.cancel);
+      // The reply is not decoded here, and it may report a conflict or a denied transaction.
+      if (call.audit !== undefined) call.audit.errorCode = "forwarded";
+      return reply;
     };
   };
   return new Map([...handlers].map(([method, handler]) => [method, everywhere.has(method) ? handler : forwarded(handler)]));

@@ -28,7 +28,6 @@ import {
   isPrimaryDatacenter,
   isUnknownTokenError,
   type NodeId,
-  type ReadOptions,
   rejected,
   type ServerContext,
   type TaggedAclRecord,
@@ -62,6 +61,7 @@ import type {
   AclReplicationStatus,
   AclRequest,
   AclRequestOf,
+  AclRequestOptions,
   AclResultsByRequestKind,
   LegacyRequest,
 } from "../requests.ts";
@@ -102,9 +102,9 @@ export class AclAdmin implements AclAdminApi {
   /** A missing token is the anonymous one here, and never the server's default token. */
   perform<Request extends AclRequest>(
     request: Request,
-    options?: Partial<ReadOptions>,
+    options?: AclRequestOptions,
   ): Promise<AclResultsByRequestKind[Request["kind"]]>;
-  async perform(request: AclRequest, options: Partial<ReadOptions> = {}): Promise<unknown> {
+  async perform(request: AclRequest, options: AclRequestOptions = {}): Promise<unknown> {
     const { config, store } = this.#options;
     const { datacenter, token = "" } = options;
     if (!config.acl.isEnabled) throw rejected("ACL support disabled");
@@ -123,7 +123,7 @@ export class AclAdmin implements AclAdminApi {
     return (await this.#holder(secret, consistency))?.grants;
   }
 
-  async #self({ blocking }: AclRequestOf<"self">, options: Partial<ReadOptions>): Promise<AclResultsByRequestKind["self"]> {
+  async #self({ blocking }: AclRequestOf<"self">, options: AclRequestOptions): Promise<AclResultsByRequestKind["self"]> {
     const { token: secret = "", consistency = "default", cancel } = options;
     if (blocking !== undefined && blocking.minIndex > 0) {
       const caller = await this.#holder(secret, consistency);
@@ -274,7 +274,8 @@ export class AclAdmin implements AclAdminApi {
     return table !== undefined || request.kind.startsWith("legacy");
   }
 
-  async #forward(datacenter: string, request: AclRequest, options: Partial<ReadOptions>): Promise<unknown> {
+  async #forward(datacenter: string, request: AclRequest, options: AclRequestOptions): Promise<unknown> {
+    if (options.audit !== undefined) options.audit.datacenter = datacenter;
     const token = await tokenForRemote(this.#options.acl, options.token);
     return this.#options.datacenters.store(datacenter).call(aclCall(request, token), { ...options, datacenter, token });
   }
@@ -306,7 +307,7 @@ export class AclAdmin implements AclAdminApi {
     return this.#stored("tokens", record.id);
   }
 
-  async #delete({ table, id }: AclRequestOf<"delete">, caller: Caller): Promise<void> {
+  async #delete({ table, id }: AclRequestOf<"delete">, caller: Caller): Promise<AclResultsByRequestKind["delete"]> {
     const found = findRecord(this.#options, table, id);
     if (table === "tokens") {
       if (validateUuid(id) !== undefined) throw rejected("Accessor ID is missing or an invalid UUID");
@@ -317,14 +318,16 @@ export class AclAdmin implements AclAdminApi {
     if (builtIn !== undefined) throw rejected(`Delete operation not permitted on the builtin ${builtIn.name} policy`);
     if (found !== undefined)
       await this.#write({ kind: "aclDelete", table, id, sparesGlobal: !isPrimaryDatacenter(this.#options.config) });
+    return found;
   }
 
-  async #logOut(secret: string): Promise<void> {
+  async #logOut(secret: string): Promise<TokenRecord> {
     const token = (await this.#options.acl.resolve(secret)).grants?.token;
     if (token === undefined || token.id === anonymousToken.accessor) throw unknownTokenError();
     if (token.authMethod === "")
       throw new AgentError("permission-denied", { message: "Permission denied: token wasn't created via login" });
     await this.#write({ kind: "aclDelete", table: "tokens", id: token.id });
+    return token;
   }
 
   /** Returns whether the command had an effect. This server's catalog has applied it by then. */

@@ -115,7 +115,7 @@ function requestHandlers(admin: AclAdminApi): readonly NamedHandler[] {
     async (args, { cancel, from, audit }) => {
       const { token, consistency } = decodeQueryOptions(args);
       const request = decode(args, from.host);
-      return encode(await auditAclRequest(audit, request, admin.perform(request, { token, consistency, cancel })));
+      return encode(await auditAclRequest(audit, request, admin.perform(request, { token, consistency, cancel, audit })));
     },
   ];
   const token = (record: AclResultsByRequestKind["login"]) => encodeAclRecord("tokens", record);

@@ -1,6 +1,7 @@
 /** /v1/agent/: registering services and checks with this agent, TTL updates and maintenance. */
 
 import type { Permission } from "../../../core/acl/authorizer.ts";
+import { checkTarget } from "../../../core/api/audit.ts";
 import { missingServiceOfCheckError, type PermissionGuard } from "../../../core/api/local.ts";
 import {
   confirmDeregistration,
@@ -11,6 +12,13 @@ import {
   permissionsToRegisterCheck,
   permissionsToRegisterService,
 } from "../../../core/api/local-access.ts";
+import {
+  localCheckTarget,
+  localServiceTarget,
+  maintenanceAction,
+  registeredServiceTargets,
+  removedServiceTargets,
+} from "../../../core/api/local-audit.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
 import { sidecarOf } from "../../../core/config/definitions/sidecar.ts";
 import { tenancyFields } from "../../../core/config/definitions/unsupported-fields.ts";
@@ -47,18 +55,24 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
     put("service/deregister/", async (request) => {
       refuseNamespace(request);
       if (request.rest === "") throw rejected("ServiceID missing");
+      request.audit?.targets.push(...removedServiceTargets(agent, request.rest));
       // Clients of Consul 1.8 deregister without checking that the service exists. With ACLs,
       // Consul 1.8 also returns an error.
       if (!agent.config.acl.isEnabled && !local.services.has(request.rest)) return local.deregisterService(request.rest);
       await confirmDeregistration(agent, { kind: "service", id: request.rest }, async () => {
         const permit = await demand(context, request, () => [permissionForLocalService(agent, "write", request.rest)]);
-        await local.deregisterService(request.rest, permit);
+        await local.deregisterService(request.rest, permit, secretOf(context, request));
       });
     }),
     put("service/maintenance/", (request) => serviceMaintenance(context, request)),
     put("maintenance", async (request) => {
       const enable = parseEnableParameter(request);
-      request.audit?.targets.push({ kind: "node", name: agent.config.nodeName, action: maintenanceAction(enable) });
+      request.audit?.targets.push({
+        kind: "node",
+        name: agent.config.nodeName,
+        id: agent.nodeId,
+        action: maintenanceAction(enable),
+      });
       await demand(context, request, () => [permissionForLocalNode(agent, "write")]);
       await local.setNodeMaintenance(enable, request.query.get("reason"), readToken(request));
     }),
@@ -66,13 +80,15 @@ export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
     put("check/deregister/", async (request) => {
       refuseNamespace(request);
       if (request.rest === "") throw rejected("CheckID missing");
+      request.audit?.targets.push(localCheckTarget(agent, request.rest, "delete"));
       await confirmDeregistration(agent, { kind: "check", id: request.rest }, async () =>
-        local.deregisterCheck(request.rest, await demandCheck(context, request)),
+        local.deregisterCheck(request.rest, await demandCheck(context, request), secretOf(context, request)),
       );
     }),
     ...(["pass", "warn", "fail"] as const).map((verb) =>
       put(`check/${verb}/`, async (request) => {
         refuseNamespace(request);
+        request.audit?.targets.push(localCheckTarget(agent, request.rest, `set-${statusOf[verb]}`));
         await demandCheck(context, request);
         await local.updateTtl(request.rest, statusOf[verb], request.query.get("note"));
       }),
@@ -108,14 +124,17 @@ async function demandService(context: ApiContext, request: HttpRequest, definiti
   };
 }
 
-const maintenanceAction = (enable: boolean): string => (enable ? "enable-maintenance" : "disable-maintenance");
+/** The secret with which a request was authorized. */
+function secretOf({ agent }: ApiContext, request: HttpRequest): string {
+  return readToken(request) || agent.tokens.get("default");
+}
 
 const statusOf = { pass: "passing", warn: "warning", fail: "critical" } as const;
 
 async function registerService(context: ApiContext, request: HttpRequest): Promise<void> {
   refuseNamespace(request);
   const definition = parseServiceRegistration(await readJsonBody(request));
-  request.audit?.targets.push({ kind: "service", name: definition.id || definition.name, action: "set" });
+  request.audit?.targets.push(...registeredServiceTargets(context.agent, definition));
   const error = validateServiceDefinition(definition);
   if (error !== undefined) throw new HttpError(400, error);
   const { query } = request;
@@ -136,7 +155,9 @@ async function registerService(context: ApiContext, request: HttpRequest): Promi
 async function registerCheck(context: ApiContext, request: HttpRequest): Promise<void> {
   refuseNamespace(request);
   const definition = parseCheckRegistration(await readJsonBody(request));
-  request.audit?.targets.push({ kind: "check", name: definition.id || definition.name, action: "set" });
+  request.audit?.targets.push(
+    checkTarget(context.agent.config.nodeName, { checkId: definition.id, name: definition.name }, "set"),
+  );
   const error = validateCheckDefinition(definition);
   if (error !== undefined) throw new HttpError(400, error);
   const permit = await demand(context, request, () => {
@@ -161,7 +182,7 @@ async function readJsonBody(request: HttpRequest): Promise<LiteralJson> {
 async function serviceMaintenance(context: ApiContext, request: HttpRequest): Promise<void> {
   const id = requirePathSuffix(request, "Missing service ID");
   const enable = parseEnableParameter(request);
-  request.audit?.targets.push({ kind: "service", name: id, action: maintenanceAction(enable) });
+  request.audit?.targets.push(localServiceTarget(context.agent, id, maintenanceAction(enable)));
   refuseNamespace(request);
   const { agent } = context;
   const unknown = () => new HttpError(404, `No service registered with ID ${goQuote(id)}`);
@@ -181,6 +202,7 @@ async function updateCheck(context: ApiContext, request: HttpRequest): Promise<v
   if (status !== "passing" && status !== "warning" && status !== "critical")
     throw new HttpError(400, `Invalid check status: '${status}'`);
   refuseNamespace(request);
+  request.audit?.targets.push(localCheckTarget(context.agent, request.rest, `set-${status}`));
   await demandCheck(context, request);
   await context.agent.local.updateTtl(request.rest, status, asString(body["Output"]));
 }

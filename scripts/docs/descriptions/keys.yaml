@@ -419,13 +419,15 @@ The audit log:
   audit.sink.*.name: The name of the sink in warnings. The default is the label of its block.
   audit.sink.*.type: Only `file`, which is the default.
   audit.sink.*.format: Only `json`, which is the default.
-  audit.sink.*.path: The file to write. With rotation, each file has a timestamp before its extension.
+  audit.sink.*.path: The file to write, or `/dev/stdout` or `/dev/stderr`. With rotation, each file has
+    a timestamp before its extension.
   audit.sink.*.delivery_guarantee: Only `best-effort`, which is the default. Entries that cannot be
     written are dropped and counted.
   audit.sink.*.mode: The octal mode of new files. The default is `0600`.
   audit.sink.*.rotate_bytes: The size at which a new file is started. 0 means no limit.
   audit.sink.*.rotate_duration: The age at which a new file is started. By default there is no limit.
-  audit.sink.*.rotate_max_files: How many older files are kept. 0 keeps all.
+  audit.sink.*.rotate_max_files: How many older files are kept in each of
+    [the two series](../guides/audit-log.md#files-and-rotation). 0 keeps all.
 
 Telemetry:
   telemetry.prometheus_retention_time: How long `/v1/agent/metrics?format=prometheus` shows a metric

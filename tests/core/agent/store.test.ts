@@ -26,7 +26,15 @@ function setUp(rpcRate: number, rpcMaxBurst: number, requestLimiter?: RequestAdm
     requests,
     logged,
     clock,
-    limited: new AgentStore({ logger, metrics: noMetrics, store, clock, limits: () => limits, requestLimiter }),
+    limited: new AgentStore({
+      auditContext: { config: () => assert.fail("nothing is audited") },
+      logger,
+      metrics: noMetrics,
+      store,
+      clock,
+      limits: () => limits,
+      requestLimiter,
+    }),
   };
 }
 

@@ -26,7 +26,7 @@ describe("the block audit", () => {
           rotateDuration: 86_400_000,
           rotateMaxFiles: 15,
         },
-        { name: "out", path: "/dev/stdout", mode: 0o600, rotateBytes: 0, rotateDuration: 0, rotateMaxFiles: 0 },
+        { name: "out", path: "/dev/stdout", stream: "stdout", mode: 0o600, rotateBytes: 0, rotateDuration: 0, rotateMaxFiles: 0 },
       ],
     });
   });
@@ -46,6 +46,7 @@ describe("the block audit", () => {
     'sink "a" { path = "a" mode = "0400" }': /mode: "0400" is not an octal mode that lets the owner write/,
     'sink "a" { path = "a" rotate_duration = "soon" }': /rotate_duration: invalid duration/,
     'sink "a" { path = "a" rotate_bytes = -1 }': /rotate_bytes: must not be negative/,
+    'sink "a" { path = "/dev/stdout" rotate_bytes = 1 }': /path: \/dev\/stdout cannot be rotated/,
     'sink "a" { path = "a" rotate_max_files = 3 }': /rotate_max_files: has no effect unless files rotate/,
   };
   for (const [sinks, message] of Object.entries(mistakes))

@@ -105,7 +105,7 @@ describe("the lines of an audit sink", () => {
       if (world.isFull) throw new Error("ENOSPC");
       world.lines.push(line);
     };
-    const sink = new FileSink({ append }, { name: "n", datacenter: "dc1" }, () => world.now);
+    const sink = new FileSink({ main: { append }, other: { append } }, { name: "n", datacenter: "dc1" }, () => world.now);
     const isRecorded = (fields: Partial<AuditEvent> = {}) =>
       sink.record({ ...event, ...fields }).then(
         () => true,
@@ -143,7 +143,8 @@ describe("the lines of an audit sink", () => {
     assert.equal(await isRecorded(denied), false);
     const token = { accessorId: "a", description: "", createTime: 1 };
     assert.equal(await isRecorded({ outcome: "failure", status: 400, token }), false);
-    assert.equal(await isRecorded({ outcome: "failure", status: 500 }), false);
+    assert.equal(await isRecorded({ outcome: "failure", errorCode: "rejected", status: undefined, token }), false);
+    assert.equal(await isRecorded({ outcome: "unknown", status: 499, token }), true);
     assert.equal(await isRecorded({ outcome: "failure", status: 500, token }), true);
     assert.equal(await isRecorded({ outcome: "failure", status: 500, token, isAnonymous: true }), false);
     assert.equal(await isRecorded(), true);
@@ -151,17 +152,15 @@ describe("the lines of an audit sink", () => {
     assert.equal(await isRecorded(denied), true);
   });
 
-  it("anonymous transactions and session calls that a server forwards to another datacenter are rate limited", async () => {
+  it("anonymous requests without a target, or with an unknown outcome, are rate limited in the audit log", async () => {
     const { isRecorded } = setUpSink();
-    const forwarded = { protocol: "rpc", datacenter: "dc2", targets: [], isAnonymous: true } as const;
+    const targets = [{ kind: "key", name: "a", action: "set" }];
     await isRecorded({ outcome: "denied", userAgent: "x".repeat(refusalBurstCharacters) });
 
-    assert.equal(await isRecorded({ ...forwarded, operation: "Txn.Apply" }), false);
-    assert.equal(await isRecorded({ ...forwarded, operation: "Session.Apply" }), false);
-    assert.equal(await isRecorded({ ...forwarded, operation: "KVS.Apply" }), true);
-    assert.equal(await isRecorded({ ...forwarded, operation: "Txn.Apply", isAnonymous: false }), true);
-    const targets = [{ kind: "key", name: "a", action: "set" }];
-    assert.equal(await isRecorded({ ...forwarded, operation: "Txn.Apply", targets }), true);
+    assert.equal(await isRecorded({ isAnonymous: true }), false);
+    assert.equal(await isRecorded({ isAnonymous: true, outcome: "unknown", targets }), false);
+    assert.equal(await isRecorded({ isAnonymous: true, targets }), true);
+    assert.equal(await isRecorded({ isAnonymous: false }), true);
   });
 
   it("a flood of anonymous requests to destroy sessions is rate limited in the audit log, although they succeed", async () => {

@@ -15,8 +15,9 @@ describe("the HTTP request log", () => {
       enabled: () => true,
       child: () => logger,
     };
+    const sessions = ["/v1/session/renew/", "/v1/kv/a?acquire=", "/v1/query/"];
     const mistakes = ["/?Token=", "/v1/acl/./info/", "/v1/agent/token/"];
-    for (const begin of ["/?token=", "/?%74oken=", "/?accessor=", "/v1/acl/token/", "/v1/acl/info/", ...mistakes]) {
+    for (const begin of ["/?token=", "/?%74oken=", "/?accessor=", "/v1/acl/token/", "/v1/acl/info/", ...mistakes, ...sessions]) {
       logFinished({ logger }, { method: "GET", target: `${begin}12345678-secret`, from: { host: "", port: 0 } }, 0);
       assert.match(String(urls.pop()), /<hidden>$/);
     }

@@ -227,6 +227,20 @@ describe("configured watches", () => {
     await scene.host.stop(500);
   });
 
+  it("a watch's log lines hide the password and the query of its handler's URLs", async () => {
+    const path = "http://user:secret@h/hook?key=secret";
+    const scene = await started(
+      { type: "key", key: "a", handler_type: "http", http_handler_config: { path } },
+      { type: "key", key: "a", args: ["curl", path] },
+    );
+    scene.status = 503;
+    await scene.change();
+    assert.match(scene.log.join("\n"), /watch=http:\/\/h\/hook status=503/);
+    assert.match(scene.log.join("\n"), /watch_handler=curl,http:\/\/h\/hook output/);
+    assert.doesNotMatch(scene.log.join("\n"), /secret/);
+    await scene.host.stop(500);
+  });
+
   it("a watch whose query fails raises watch-failing until a query succeeds", async () => {
     const scene = await started(watchA);
     scene.isDenied = true;
