@@ -30,7 +30,7 @@ export class KeyValueRaftStore implements RaftStore {
     this.#first = entries[0]?.index ?? 1;
     this.#last = entries.at(-1)?.index ?? 0;
     if (this.#last - this.#first + 1 === entries.length) return { hardState: { term, votedFor }, entries };
-    const message = `The log lacks entries between ${this.#first} and ${this.#last}. Remove the data, and restore a snapshot`;
+    const message = `The log lacks entries between ${this.#first} and ${this.#last}. Restore a snapshot into a new store`;
     throw new AgentError("wal-corrupt", { message });
   }
 

@@ -106,6 +106,10 @@ export interface SnapshotMeta {
   readonly size: number;
 }
 
+/** Ends each error about a damaged log. A server cannot know whether others have the same data. */
+export const corruptLogRemedy =
+  "Keep the data directory, because it may be the only copy. docs/guides/recovery.md has the steps for a server of a cluster, and for a single server";
+
 /** Persists snapshots of the replicated state. */
 export interface SnapshotStore {
   /** Returns the metadata of the newest snapshot, or undefined if there is none. */

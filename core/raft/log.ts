@@ -17,6 +17,7 @@
 
 import { AgentError, assert } from "../errors/errors.ts";
 import type { LogEntry } from "../ports/storage.ts";
+import { corruptLogRemedy } from "../ports/storage.ts";
 import type { LogIndex, Term } from "../types/ids.ts";
 import { blockEntriesMax, EntryBlock } from "./entry-block.ts";
 
@@ -66,7 +67,7 @@ export class RaftLog {
     const begins = Math.max(compacted + 1, entries[0]?.index ?? 0);
     if (begins > (snapshot?.index ?? 0) + 1) {
       throw new AgentError("wal-corrupt", {
-        message: `Cannot resume: the log begins at ${begins} but the newest snapshot ends at ${snapshot?.index ?? 0}. Restore the data directory, or remove it and rejoin`,
+        message: `Cannot resume: the log begins at ${begins} but the newest snapshot ends at ${snapshot?.index ?? 0}. ${corruptLogRemedy}`,
       });
     }
     const first = entries[0];
@@ -317,7 +318,7 @@ function assertConsecutive(entries: readonly LogEntry[]): void {
     const after = entries[at] as LogEntry;
     if (after.index === before.index + 1 && after.term >= before.term) continue;
     throw new AgentError("wal-corrupt", {
-      message: `Cannot resume: entry ${after.index} of term ${after.term} follows entry ${before.index} of term ${before.term}. Restore the data directory, or remove it and rejoin`,
+      message: `Cannot resume: entry ${after.index} of term ${after.term} follows entry ${before.index} of term ${before.term}. ${corruptLogRemedy}`,
     });
   }
 }

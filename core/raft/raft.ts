@@ -31,6 +31,7 @@ import { AgentError, assert, unreachable } from "../errors/errors.ts";
 import type { Machine } from "../machine.ts";
 import type { Random } from "../ports/random.ts";
 import type { HardState, LogEntry } from "../ports/storage.ts";
+import { corruptLogRemedy } from "../ports/storage.ts";
 import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../types/ids.ts";
 import { throwOnSnapshotConflict } from "./conflict.ts";
 import {
@@ -74,7 +75,7 @@ import {
 } from "./messages.ts";
 import { isNonFinalPiece } from "./pieces.ts";
 import { checkQuorumContact, leaseValid, requestRead, sendHeartbeats, sendReadIndexHeartbeats } from "./reads.ts";
-import { type RecoveryRecord, restoredMembership } from "./recovery.ts";
+import { isLogLost, type RecoveryRecord, restoredMembership } from "./recovery.ts";
 import {
   onAppend,
   onAppendReply,
@@ -163,10 +164,9 @@ export class RaftMachine implements Machine<RaftInput> {
     membership.appended(log.slice(log.purged, log.last, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY));
     const limits = { ...defaultLimits, ...options.limits };
     const { hardState, snapshotBytes = 0 } = restored;
-    // The term is in the log before anything of that term is. So this log is not the snapshot's.
-    if (hardState.term < log.snapshotTerm)
+    if (isLogLost(restored) && options.recovered?.acceptsLostLog !== true)
       throw new AgentError("wal-corrupt", {
-        message: `Cannot resume: the log is lost. It ends in term ${hardState.term}, but the newest snapshot is of term ${log.snapshotTerm}. Restore the data directory, or remove it and rejoin`,
+        message: `Cannot resume: the log is lost. It ends in term ${hardState.term}, but the newest snapshot is of term ${log.snapshotTerm}, and has the writes up to index ${log.snapshot}. ${corruptLogRemedy}`,
       });
     this.#raft = new RaftState({ id, random, timing, limits, hardState, log, membership, snapshotBytes, now });
     refuseVotesUntilLeaseEnd(this.#raft);

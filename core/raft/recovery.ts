@@ -31,6 +31,11 @@ export interface RecoveryRecord {
   readonly configuration: Configuration;
   /** This server's term is at least this one. Configurations of earlier terms are ignored. */
   readonly term: Term;
+  /**
+   * True if the operator has just accepted that the log is lost. This is never stored, because a
+   * later loss needs a new decision.
+   */
+  readonly acceptsLostLog?: true;
 }
 
 /**
@@ -47,6 +52,8 @@ export const recoveryTermStep: Term = 2 ** 20;
 export function recoveryTerm(held: StoredState, before: RecoveryRecord | undefined): Term {
   const { hardState, entries, snapshot } = held;
   const term = Math.max(hardState.term, entries[entries.length - 1]?.term ?? 0, snapshot?.term ?? 0);
+  // The lost log may have had entries of the earlier attempt.
+  if (before !== undefined && isLogLost(held)) return before.term + recoveryTermStep;
   // The earlier attempt's term is still unused.
   if (before !== undefined && term <= before.term) return before.term;
   return (Math.floor(term / recoveryTermStep) + 1) * recoveryTermStep;
@@ -55,6 +62,11 @@ export function recoveryTerm(held: StoredState, before: RecoveryRecord | undefin
 /** True when nothing was ever stored here, so that there is no cluster to recover. */
 export function isEmptyState({ hardState, entries, snapshot }: StoredState): boolean {
   return hardState.term === 0 && entries.length === 0 && snapshot === undefined;
+}
+
+/** A term is in the log before anything of that term is. So a log without it is not the snapshot's. */
+export function isLogLost({ hardState, snapshot }: StoredState): boolean {
+  return hardState.term < (snapshot?.term ?? 0);
 }
 
 /** True when a later snapshot contains the new configuration. */

@@ -50,7 +50,7 @@ export async function checkAndStampDataFormat(
     if (Number(format) > dataFormat)
       throw formatError(
         `Proconsul ${release} wrote it in format ${format}, and Proconsul ${proconsulVersion} reads formats up to ${dataFormat}. ` +
-          `Install ${release} or later, or let this agent rejoin its cluster with an empty directory`,
+          `Install ${release} or later. Or, if other servers have the data, move the directory aside and let this agent rejoin`,
       );
   }
   await files.put(dataFormatFile, utf8(`data format ${dataFormat} by Proconsul ${proconsulVersion}\n`));

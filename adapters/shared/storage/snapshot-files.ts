@@ -13,6 +13,7 @@
 import { AgentError, assert } from "../../../core/errors/errors.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { SnapshotMeta, SnapshotStore } from "../../../core/ports/storage.ts";
+import { corruptLogRemedy } from "../../../core/ports/storage.ts";
 import { type Bytes, concat, emptyBytes } from "../../../core/values/bytes.ts";
 import { type Directory, type OpenFile, tempFileNames, tempFileSuffix } from "./directory.ts";
 import {
@@ -106,7 +107,7 @@ export class SnapshotFiles implements SnapshotStore {
     }
     if (names.length === 0) return undefined;
     throw new AgentError("snapshot-corrupt", {
-      message: `Cannot read any snapshot in ${this.#options.directory.path}: all ${names.length} are corrupt. Restore one from a backup, or remove the data directory and let this server rejoin its cluster`,
+      message: `Cannot read any snapshot in ${this.#options.directory.path}: all ${names.length} are corrupt. ${corruptLogRemedy}`,
     });
   }
 
@@ -341,7 +342,7 @@ class FrameFile {
 function foreign(path: string, version: number): AgentError {
   const by = version > snapshotVersion ? "a later" : "an earlier";
   return new AgentError("storage-failed", {
-    message: `Cannot read the snapshot ${path}: it was written by ${by} version of this program, in format ${version}; this one reads and writes ${snapshotVersion}. Run that version, or remove the data directory and let this server rejoin its cluster`,
+    message: `Cannot read the snapshot ${path}: it was written by ${by} version of this program, in format ${version}; this one reads and writes ${snapshotVersion}. Run that version`,
   });
 }
 

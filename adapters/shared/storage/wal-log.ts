@@ -23,6 +23,7 @@
 
 import { AgentError, assert } from "../../../core/errors/errors.ts";
 import type { HardState, LogEntry } from "../../../core/ports/storage.ts";
+import { corruptLogRemedy } from "../../../core/ports/storage.ts";
 import type { LogIndex } from "../../../core/types/ids.ts";
 import type { Bytes } from "../../../core/values/bytes.ts";
 import { tempFileNames, tempFileSuffix } from "./directory.ts";
@@ -95,7 +96,6 @@ export interface RecoveredWal {
 }
 
 export const segmentPattern = /^[0-9a-f]{16}\.wal$/;
-const restore = "Restore the data directory from a backup, or remove it and let this server rejoin its cluster";
 
 export class WalLog {
   readonly #options: WalLogOptions;
@@ -241,7 +241,7 @@ export class WalLog {
 
   corrupt(name: string, offset: number, what: string): AgentError {
     return new AgentError("wal-corrupt", {
-      message: `Cannot open the log: ${this.#options.path}/${name} is corrupt at byte ${offset}: ${what}. ${restore}`,
+      message: `Cannot open the log: ${this.#options.path}/${name} is corrupt at byte ${offset}: ${what}. ${corruptLogRemedy}`,
     });
   }
 
@@ -259,7 +259,7 @@ export class WalLog {
   #foreign(name: string, version: number): AgentError {
     const by = version > formatVersion ? "a later" : "an earlier";
     return new AgentError("wal-corrupt", {
-      message: `Cannot open the log: ${this.#options.path}/${name} was written by ${by} version of this program, in format ${version}; this one reads and writes ${formatVersion}. Run that version, or remove the data directory and let this server rejoin its cluster`,
+      message: `Cannot open the log: ${this.#options.path}/${name} was written by ${by} version of this program, in format ${version}; this one reads and writes ${formatVersion}. Run that version`,
     });
   }
 

@@ -195,7 +195,7 @@ export class InitialRestore {
     const { host, compression } = runtime;
     if (host === undefined || compression === undefined) throw new Error(`the runtime "${runtime.name}" cannot read files`);
     if (((await host.stat(this.#file))?.size ?? 0) > archiveBytesMax) throw new Error(`it exceeds ${archiveBytesMax} bytes`);
-    const content = await host.readFile(this.#file, { checksLinks: true });
+    const content = await host.readFile(this.#file);
     return [openArchive(content, compression), content];
   }
 }

@@ -12,10 +12,12 @@
 
 import { AgentError, hasErrorCode, messageOf } from "../../../errors/errors.ts";
 import type { FileStore, Logger } from "../../../ports/mod.ts";
+import { corruptLogRemedy } from "../../../ports/storage.ts";
 import {
   decodeRecoveryRecord,
   encodeRecoveryRecord,
   isEmptyState,
+  isLogLost,
   isRecoverySuperseded,
   lastConfiguration,
   type RecoveryRecord,
@@ -97,11 +99,22 @@ export async function recoverRaftConfiguration(options: RecoveryOptions, held: S
       message: "recovery failed: refused to recover cluster with no initial state, this is probably an operator error",
     });
   }
+  // In a larger cluster, servers without their logs could outvote one that has all writes.
+  if (isLogLost(held) && configuration.servers.length > 1) {
+    throw new AgentError("config-invalid", {
+      message: `recovery failed: this server has lost its log, so peers.json may list only this server. ${corruptLogRemedy}`,
+    });
+  }
   const recovered = { configuration, term: recoveryTerm(held, before) };
   await files.put(recoveredFileName, encodeRecoveryRecord(recovered));
   await files.delete(peersFileName);
   logger.log("info", "deleted peers.json file after successful recovery");
-  return recovered;
+  if (!isLogLost(held)) return recovered;
+
+  logger.log("warn", "resuming from the last snapshot without the Raft log; all later writes are lost", {
+    index: held.snapshot?.index,
+  });
+  return { ...recovered, acceptsLostLog: true };
 }
 
 /**

@@ -12,7 +12,7 @@ import { AgentError, messageOf } from "../../../../core/errors/errors.ts";
 import type { FileStore, Logger } from "../../../../core/ports/mod.ts";
 import { loadRaft } from "../../../../core/raft/driver.ts";
 import { encodeConfiguration } from "../../../../core/raft/membership.ts";
-import { type Configuration, entryConfiguration, entryNoop } from "../../../../core/raft/messages.ts";
+import { type Configuration, entryConfiguration, entryNoop, raftTiming } from "../../../../core/raft/messages.ts";
 import {
   decodeRecoveryRecord,
   encodeRecoveryRecord,
@@ -181,6 +181,32 @@ describe("peers.json recovery", () => {
       assert.deepEqual(record === undefined ? undefined : decodeRecoveryRecord(record), changes === 0 ? undefined : expected);
       assert.deepEqual(await recoverRaftConfiguration({ files, logger }, held), expected);
       assert.deepEqual(await files.list("raft/"), [peersInfoFileName, recoveredFileName]);
+    }
+  });
+
+  it("a server without its log resumes from its snapshot once for each peers.json that lists only itself", async () => {
+    const { files, snapshots } = memoryStorage();
+    await files.put(peersInfoFileName, utf8(""));
+    const meta = { id: "s", index: 9, term: 4, configuration: configurationData, configurationIndex: 1, size: 0 };
+    const start = () =>
+      loadRaft(new MemoryRaftStore(), Object.assign(snapshots, { latest: async () => meta }), {
+        id: "a",
+        random: constantRandom(0.5),
+        timing: raftTiming(1, false),
+        now: 0,
+        recover: (stored) => recoverRaftConfiguration({ files, logger }, stored),
+      });
+    const logIsLost = { code: "wal-corrupt", message: /the log is lost.* up to index 9\. Keep the data directory/ };
+    await assert.rejects(start(), logIsLost);
+
+    await files.put(peersFileName, utf8('["127.0.0.1:1", "127.0.0.1:2"]'));
+    await assert.rejects(start(), { message: /may list only this server/ });
+
+    for (const term of [recoveryTermStep, 2 * recoveryTermStep]) {
+      await files.put(peersFileName, utf8('["127.0.0.1:1"]'));
+      const { machine } = await start();
+      assert.deepEqual([machine.term, machine.lastIndex], [term, 9]);
+      await assert.rejects(start(), logIsLost);
     }
   });
 
