@@ -26,7 +26,8 @@ export const registrationNotLoaded: WarningType = {
   code: "registration-not-loaded",
   severity: "warning",
   summary: "The file of a service or check in the data directory is damaged, so that service or check is missing.",
-  remedy: "Register the service or check again. If it is no longer needed, delete the file and restart the agent.",
+  remedy:
+    "Register the service or check again, which also ends the maintenance mode of the services that may lack the check. If it is no longer needed, move the file aside and restart the agent.",
   delay: 0,
 };
 

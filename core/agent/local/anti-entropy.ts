@@ -369,9 +369,12 @@ export class AntiEntropy {
       removedChecks.delete(id);
       this.#owners.forget("check", id);
     }
-    await this.#forEach([...removedChecks.keys()], async (id) => {
+    const removeCheck = async (id: string): Promise<void> => {
       if (removedChecks.has(id)) await attempt(() => this.#remove("check", id));
-    });
+    };
+    const obsolete = [...removedChecks.keys()];
+    const obsoleteNow = obsolete.filter((id) => !this.#mayBeReplaced(id));
+    await this.#forEach(obsoleteNow, removeCheck);
     await this.#forEach([...outOfSyncServices], async (id) => {
       const entry = services.get(id);
       if (entry?.inSync === false) await attempt(() => this.#pushService(id, entry));
@@ -380,8 +383,21 @@ export class AntiEntropy {
       if (await this.#pushTogether(ids)) return;
       for (const id of ids) for (const entry of this.#outOfSyncChecks([id])) await attempt(() => this.#pushCheck(id, entry));
     });
+    await this.#forEach(obsolete, removeCheck);
     if (rejection !== undefined) throw rejection;
     await this.#pushNode();
+  }
+
+  /**
+   * True if another check may take the place of a removed one. That must reach the catalog first, or
+   * the service would be listed as healthy in between. But a row with a local check's ID has to make
+   * room for it.
+   */
+  #mayBeReplaced(checkId: string): boolean {
+    if (this.#state.checks.has(checkId)) return false;
+
+    const removed = this.#state.removedChecks.get(checkId);
+    return removed === undefined || this.#state.checksOf(removed.check.serviceId).some(({ inSync }) => !inSync);
   }
 
   /**

@@ -39,6 +39,10 @@ export interface LocalPersistence {
   saveDefaults(id: string, defaults: PersistedServiceDefaults | undefined): Promise<void>;
   services(): Promise<readonly ServiceDefinition[]>;
   checks(): Promise<readonly CheckDefinition[]>;
+  /** The files that `checks` could not decode. */
+  damagedCheckFiles(): readonly string[];
+  /** The names that the file of a check may have. */
+  checkFileNames(id: string): readonly string[];
   /** By the ID of the check. */
   ttlStates(): Promise<ReadonlyMap<string, PersistedTtlState>>;
   saveService(definition: ServiceDefinition, id: string): Promise<void>;
@@ -74,6 +78,8 @@ export function createLocalPersistence(options: LocalPersistenceOptions): LocalP
       ),
     services: async () => [...(await services.readAll(parseServiceFile)).values()],
     checks: async () => [...(await checks.readAll(parseCheckFile)).values()],
+    damagedCheckFiles: () => checks.damaged,
+    checkFileNames: (id) => checks.namesOf(id),
     ttlStates: () => states.readAll(parseTtlStateFile),
     saveService: (definition, id) => services.put(id, serviceFileJson({ ...definition, id })),
     forgetService: (id) => services.delete(id),
@@ -92,6 +98,8 @@ export function createLocalPersistence(options: LocalPersistenceOptions): LocalP
 const hashedName = /\/(?:[0-9a-f]{32}|[0-9a-f]{64})$/;
 
 class Folder {
+  /** The files that `readAll` could not decode. */
+  readonly damaged: string[] = [];
   readonly #options: LocalPersistenceOptions;
   readonly #path: string;
   /** By ID, the files that could not be renamed, as on a full disk. */
@@ -156,6 +164,7 @@ class Folder {
         if (name !== this.#nameOf(id)) this.#misnamed.set(id, name);
         await this.#rename(id, isFirst && this.#misnamed.has(id) ? bytes : undefined);
       } catch (error) {
+        this.damaged.push(name);
         const details = { file: name, error: messageOf(error) };
         logger.log("error", "Failed decoding a persisted registration; it is left where it is and not loaded", details);
         // The error may quote the file, which holds a token.
@@ -183,6 +192,12 @@ class Folder {
     const name = this.#misnamed.get(id);
     if (name !== undefined) await this.#options.files.delete(name);
     this.#misnamed.delete(id);
+  }
+
+  /** Our name for the file of an ID, and that of Consul 1.11 and later. */
+  namesOf(id: string): readonly string[] {
+    const sha256 = this.#options.crypto.sha256().update(utf8(id)).digest();
+    return [this.#nameOf(id), `${this.#path}/${toHex(sha256)}`];
   }
 
   #nameOf(id: string): string {

@@ -45,6 +45,7 @@ import type { ChecksDriver } from "../checks/driver.ts";
 import { truncateOutput } from "../checks/output.ts";
 import type { PluginCheckTypes } from "../checks/plugin-types.ts";
 import type { CentralConfig } from "./central-config.ts";
+import { DamagedChecks } from "./damaged-checks.ts";
 import {
   checksOf,
   initialCheckFields,
@@ -67,6 +68,8 @@ const polledOutputBytesMax = 512;
 const nodeMaintenanceReason = "Maintenance mode is enabled for this node, but no reason was provided. This is a default message.";
 const serviceMaintenanceReason =
   "Maintenance mode is enabled for this service, but no reason was provided. This is a default message.";
+const damagedCheckReason =
+  "The saved definition of a health check is damaged, and it may belong to this service. Register the check again, or disable maintenance mode.";
 const invalidDnsName = /[^a-zA-Z0-9-]/;
 
 export interface RegistrationsOptions {
@@ -97,6 +100,7 @@ export class Registrations implements LocalApi {
   /** False while the states are loaded. To write them again would prolong them at each restart. */
   #savesTtlStates: boolean;
   #runner: ChecksDriver | undefined;
+  #damagedChecks: DamagedChecks | undefined;
 
   constructor(options: RegistrationsOptions) {
     this.#options = options;
@@ -328,6 +332,10 @@ export class Registrations implements LocalApi {
 
   #saveCheck(files: FileChanges, definition: CheckDefinition): void {
     files.saveCheck(definition, this.#recordOf(definition));
+    for (const serviceId of this.#damagedChecks?.onSaved(definition.id) ?? []) {
+      const maintenanceId = serviceMaintenanceId(serviceId);
+      if (this.#state.checks.get(maintenanceId)?.check.notes === damagedCheckReason) this.#removeCheck(maintenanceId);
+    }
   }
 
   /** The record of a check as its file has it. */
@@ -411,12 +419,7 @@ export class Registrations implements LocalApi {
   #setServiceMaintenance(files: FileChanges, id: string, enable: boolean, reason: string, token: string): boolean {
     if (!this.#state.services.has(id)) return false;
     const notes = reason === "" ? serviceMaintenanceReason : reason;
-    this.#setMaintenance(
-      files,
-      enable,
-      { ...maintenanceCheck, checkId: serviceMaintenanceId(id), name: "Service Maintenance Mode", notes, serviceId: id },
-      token,
-    );
+    this.#setMaintenance(files, enable, serviceMaintenanceCheck(id, notes), token);
     return true;
   }
 
@@ -492,6 +495,7 @@ export class Registrations implements LocalApi {
       const disowned = new Set(checks.filter((check) => this.#isDisowned(check, kept)).map(({ id }) => id));
       obsolete.checks.push(...disowned);
       for (const check of checks) if (!disowned.has(check.id)) this.#loadKeptCheck(check, obsolete);
+      if (persisted !== undefined) this.#withholdIncompleteServices(persisted);
       this.#savesTtlStates = false;
       for (const [id, state] of ttlStates) if (!disowned.has(id)) this.#loadTtlState(id, state);
       this.#savesTtlStates = persisted !== undefined;
@@ -689,6 +693,17 @@ export class Registrations implements LocalApi {
     }
   }
 
+  /** This maintenance is not saved, so it ends at the first start without the damaged file. */
+  #withholdIncompleteServices(persisted: LocalPersistence): void {
+    this.#damagedChecks = new DamagedChecks(persisted, this.#state);
+    for (const [serviceId, files] of this.#damagedChecks.filesByService) {
+      const check = serviceMaintenanceCheck(serviceId, damagedCheckReason);
+      if (!this.#state.checks.has(check.checkId)) this.#state.setCheck(check, "");
+      const fields = { service: serviceId, file: files.join(",") };
+      this.#options.logger.log("warn", "Service entered maintenance mode, because one of its checks may be missing", fields);
+    }
+  }
+
   #loadTtlState(checkId: string, { status, output, expires }: PersistedTtlState): void {
     const ttl = this.#runner?.definitionOf(checkId)?.ttl ?? 0;
     if (ttl > 0 && this.#options.clock.wall() < expires) this.#runner?.updateTtl(checkId, status, output);
@@ -710,7 +725,9 @@ export class Registrations implements LocalApi {
   }
 
   #setMaintenance(files: FileChanges, enable: boolean, check: CheckFields, token: string): void {
-    const known = this.#state.checks.has(check.checkId);
+    const current = this.#state.checks.get(check.checkId)?.check;
+    // A caller's maintenance must be saved, and must outlast the repair of a damaged check.
+    const known = current !== undefined && !(enable && current.notes === damagedCheckReason);
     if (enable === known) files.dependOn(checkKey(this.#state.checkId(check.checkId)));
     else if (enable) {
       this.#state.setCheck(check, token);
@@ -753,6 +770,10 @@ function forget(files: FileChanges, { services, checks }: Obsolete): void {
 /** The HTTP API has validated its input already, but plugins and embedding programs have not. */
 function refuseIf(error: string | undefined): void {
   if (error !== undefined) throw badRequest(error);
+}
+
+function serviceMaintenanceCheck(serviceId: string, notes: string): CheckFields {
+  return { ...maintenanceCheck, checkId: serviceMaintenanceId(serviceId), name: "Service Maintenance Mode", notes, serviceId };
 }
 
 function isMaintenance({ id, serviceId }: CheckDefinition): boolean {

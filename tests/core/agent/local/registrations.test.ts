@@ -138,6 +138,7 @@ describe("registrations", () => {
     const persisted: Partial<LocalPersistence> = {
       services: () => later([api]),
       checks: () => later([{ ...noCheck, id: "of-api", name: "of-api", serviceId: "api", ttl: 10_000 }]),
+      damagedCheckFiles: () => [],
       ttlStates: () => later(new Map()),
       forgetService: () => later(undefined),
       forgetCheck: () => later(undefined),
@@ -279,6 +280,7 @@ describe("a sidecar", () => {
       saveService: async (definition, id) => void disk.set(id, definition),
       forgetService: async (id) => void disk.delete(id),
       checks: async () => [],
+      damagedCheckFiles: () => [],
       ttlStates: async () => new Map(),
       saveCheck: async () => {},
       forgetCheck: async () => {},
@@ -358,6 +360,7 @@ describe("a service from a config file", () => {
       const persisted: Partial<LocalPersistence> = {
         services: async () => [{ ...web, id }],
         checks: async () => [planted],
+        damagedCheckFiles: () => [],
         ttlStates: async () => new Map([[planted.id, { status: "passing", output: "", expires: Number.MAX_VALUE }]]),
         forgetService: nothing,
         forgetCheck: nothing,

@@ -115,6 +115,52 @@ describe("a restart", () => {
     assert.deepEqual(warnings.names, []);
   });
 
+  /** Restarts an agent with the services "db" and "web", after the file of web's check was emptied. */
+  async function restartWithDamagedCheck(checkId: string) {
+    const first = await startAgent();
+    const web = service("web", { checks: [ttlCheck(checkId)] });
+    await first.local.registerService(web);
+    await first.local.registerService(service("db"));
+    const [file = ""] = await first.disk.list("checks/");
+    await first.disk.put(file, utf8(""));
+    const agent = await restart(first);
+    const checks = (): string[] => [...agent.local.checks.keys()].sort();
+    return { agent, web, checks };
+  }
+
+  for (const [checkId, services] of [
+    ["service:web", ["web"]],
+    ["own-id", ["db", "web"]],
+  ] as const)
+    it(`a damaged file of the check ${checkId} keeps ${services.join(" and ")} in maintenance until it is registered again`, async () => {
+      const { agent, web, checks } = await restartWithDamagedCheck(checkId);
+      assert.deepEqual(
+        checks(),
+        services.map((id) => `_service_maintenance:${id}`),
+      );
+      await agent.local.registerService(web);
+      assert.deepEqual(checks(), [checkId]);
+    });
+
+  it("the catalog never has a service without checks while a damaged check is replaced by maintenance and back", async () => {
+    const { agent, web } = await restartWithDamagedCheck("service:web");
+    await agent.local.registerService(web);
+    const writes = agent.servers.writes.filter((write) => /service/.test(write)).map((write) => write.replace(/ as .*/, ""));
+    assert.deepEqual(writes.slice(-4), [
+      "register _service_maintenance:web",
+      "deregister service:web",
+      "register web service:web",
+      "deregister _service_maintenance:web",
+    ]);
+  });
+
+  it("a caller's maintenance mode outlasts the repair of a damaged check", async () => {
+    const { agent, web, checks } = await restartWithDamagedCheck("service:web");
+    await agent.local.setServiceMaintenance("web", true, "upgrade");
+    await agent.local.registerService(web);
+    assert.deepEqual(checks(), ["_service_maintenance:web", "service:web"]);
+  });
+
   it("a restart keeps one of two persisted services whose IDs differ only in case", async () => {
     const disk = createDisk();
     for (const [at, Service] of ["web", "WEB"].entries())
