@@ -10,7 +10,7 @@ import { aclConfig, managementSecret } from "../support/acl.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { connectTo, GrpcClient, request } from "../support/grpc.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { temporaryFolder } from "../support/program.ts";
+import { missingProgram, root, run, temporaryFolder } from "../support/program.ts";
 import { VirtualClock } from "../support/virtual-clock.ts";
 import { waitFor } from "../support/wait-limit.ts";
 
@@ -124,6 +124,25 @@ describe("the audit log of a server and a client agent with ACLs", () => {
     await clientLog.find("PUT /v1/agent/service/register [set service web] success");
     await clientLog.find("PUT /v1/agent/service/maintenance/web-1 [enable-maintenance service web] success");
     await serverLog.find("Catalog.Register [set service web] success");
+  });
+
+  it("the guide's query finds who has deregistered a service, at its agent and at the server", {
+    skip: missingProgram("jq", "jq"),
+  }, async () => {
+    const alice = await send(server, "PUT /v1/acl/token", { Description: "Alice", ServiceIdentities: [{ ServiceName: "cart" }] });
+    await send(client, "PUT /v1/agent/service/register", { Name: "cart", ID: "i-1" });
+    await send(client, "PUT /v1/agent/service/deregister/i-1", undefined, alice.SecretID);
+    await clientLog.find("PUT /v1/agent/service/deregister/i-1 [delete service cart] success");
+    await serverLog.find("Catalog.Deregister [delete service cart] success");
+
+    const guide = readFileSync(join(root, "docs/guides/audit-log.md"), "utf8");
+    const query = /--arg service cart '([^']*)'/.exec(guide)?.[1] ?? "";
+    const { stdout } = await run("jq", ["-c", "--arg", "service", "cart", query, clientLog.path, serverLog.path]);
+    const removals = stdout.split("\n").filter((line) => line.includes('"delete"'));
+    assert.deepEqual(
+      removals.map((line) => JSON.parse(line).slice(1, -1).join(" ")),
+      ["HTTPEvent delete i-1 c success Alice", "RPCEvent delete i-1 c success Alice"],
+    );
   });
 
   it("a server audits events and restores that arrive on its server port", async () => {
