@@ -79,10 +79,8 @@ export function createDataDirInspector({ host, clock }: { readonly host: Host; r
       const log = new WalLog({ path, sectorBytes: defaultSectorBytes, ...unused });
       const names = await host.readDirectory(path);
       const { segments } = WalLog.sort(names);
-      if (names.includes(durableMarkFileName))
-        log.readMark(await host.readFile(join(path, durableMarkFileName), { checksLinks: true }));
-      for (const name of segments)
-        log.read(name, await host.readFile(join(path, name), { checksLinks: true }), name === segments.at(-1));
+      if (names.includes(durableMarkFileName)) log.readMark(await host.readFile(join(path, durableMarkFileName)));
+      for (const name of segments) log.read(name, await host.readFile(join(path, name)), name === segments.at(-1));
       const entries = log.open().entries.filter(({ index }) => index > after);
       return entries.map(({ index, term, type, data }) => ({
         index,

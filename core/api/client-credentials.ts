@@ -88,7 +88,7 @@ async function readPair(
 
 async function readText(source: SettingSource, path: string, fail: (reason: string) => never): Promise<string> {
   try {
-    return fileText(await source.host.readFile(path));
+    return fileText(await source.host.readFile(path, { checksLinks: false }));
   } catch (error) {
     return fail(messageOf(error));
   }

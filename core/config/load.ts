@@ -177,7 +177,7 @@ export async function loadServicesFromFile(
 ): Promise<readonly ServiceDefinition[]> {
   let content: Bytes;
   try {
-    content = await host.readFile(path);
+    content = await host.readFile(path, { checksLinks: false });
   } catch (error) {
     throw refuse(messageOf(error), error);
   }
@@ -240,7 +240,7 @@ export async function configFilesAt(path: string, host: ConfigHost): Promise<rea
 
 async function read(path: string, host: ConfigHost): Promise<Bytes> {
   try {
-    return await host.readFile(path);
+    return await host.readFile(path, { checksLinks: false });
   } catch (error) {
     throw refuse(`config: failed to read ${path}: ${messageOf(error)}`, error);
   }

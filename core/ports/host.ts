@@ -61,9 +61,9 @@ export interface Host {
    * Reads a whole file. Rejects with Go's error message, such as "open nope.json: no such file or
    * directory".
    *
-   * Set `checksLinks` for a file in a data directory, or one whose content is shown to others. When
-   * running as root, another user's symbolic link is then followed only if that user also owns its
-   * target. `readPieces` and all methods that write always perform this check.
+   * When running as root, another user's symbolic link is followed only if that user also owns its
+   * target. `readPieces` and all methods that write perform the same check. Set `checksLinks` to
+   * false only for the agent's own configuration, whose owner controls the agent anyway.
    */
   readFile(path: string, options?: { readonly checksLinks?: boolean }): Promise<Bytes>;
   /** Reads a file of any size in chunks. The file stays open until the iteration ends. */

@@ -138,7 +138,7 @@ async function read(host: Host, path: string): Promise<string> {
   const file = await host.stat(path);
   if (file !== undefined && (file.kind !== "file" || file.size > fileBytesMax))
     throw configError(`${path} is not a plain file of at most ${fileBytesMax} bytes`);
-  return text(await host.readFile(path));
+  return text(await host.readFile(path, { checksLinks: false }));
 }
 
 function doing<Value>(failure: string, work: () => Promise<Value>): Promise<Value> {

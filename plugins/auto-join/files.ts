@@ -10,7 +10,7 @@ export async function readBounded(runtime: Runtime, path: string, bytesMax: numb
   const found = await host.stat(path);
   if (found !== undefined && (found.kind !== "file" || found.size > bytesMax))
     throw new AgentError("config-invalid", { message: `${path} must be a regular file of at most ${bytesMax} bytes` });
-  return host.readFile(path);
+  return host.readFile(path, { checksLinks: false });
 }
 
 /** The text of a token, a key or certificates. Rejects as {@link readBounded} does. */

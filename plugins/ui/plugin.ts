@@ -62,7 +62,7 @@ function directoryRoute({ path, directory, host }: { path: string; directory: st
       if (found?.kind !== "file") continue;
       if (found.size > fileBytesMax)
         return plainErrorReply(500, `${name} is too large: ui_dir serves at most ${fileBytesMax} bytes`);
-      return fileReply(name, await host.readFile(file, { checksLinks: true }), ["Cache-Control", "no-cache"]);
+      return fileReply(name, await host.readFile(file), ["Cache-Control", "no-cache"]);
     }
     return plainErrorReply(404, "ui_dir holds neither this file nor an index.html");
   });

@@ -31,7 +31,7 @@ const following: Readonly<Record<string, (path: string) => Promise<unknown>>> = 
   "reading a small file": (path) => nodeFileSystem.readSmall(path, 100),
   "opening a file to change it": (path) => nodeFileSystem.open(path, constants.O_RDWR),
   "truncating a file": (path) => nodeFileSystem.open(path, constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC),
-  "Host.readFile with checksLinks": (path) => host.readFile(path, { checksLinks: true }),
+  "Host.readFile": (path) => host.readFile(path),
   "Host.readPieces": (path) => host.readPieces(path)[Symbol.asyncIterator]().next(),
   "Host.writeFile": (path) => host.writeFile(path, content),
   "Host.appendFile": (path) => host.appendFile(path, content),

@@ -46,7 +46,7 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
     memory: createMemoryGauge(),
 
     ...systemFacilities(clock),
-    readFile: (path, { checksLinks = false } = {}) =>
+    readFile: (path, { checksLinks = true } = {}) =>
       inGoWords("open", path, () => (checksLinks ? withSafeTarget(path, readFile) : readFile(path))),
     readPieces: (path) => readPieces(path, inGoWords),
     writeFile: (path, content, mode) => writeFile(path, content, { flag: "w", mode }, inGoWords),

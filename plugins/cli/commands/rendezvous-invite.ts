@@ -70,9 +70,7 @@ async function create(call: Call<typeof flags>, limits: JoinCodeLimits): ReturnT
 
 /** Throws if no host runs, if it has several addresses, or if HTTPS asks for its name. */
 async function urlOfHost({ context, flags: given }: Call<typeof flags>): Promise<string> {
-  const file = await context.host
-    .readFile(`${dataDirectoryOf(context, given["data-dir"])}/${adminFile}`, { checksLinks: true })
-    .catch(() => undefined);
+  const file = await context.host.readFile(`${dataDirectoryOf(context, given["data-dir"])}/${adminFile}`).catch(() => undefined);
   const url = file === undefined ? "" : String(JSON.parse(text(file)).listensAt);
   const everywhere = /(?<=\/)(?:0\.0\.0\.0|\[::\])/;
   if (url.startsWith("http:")) {

@@ -169,7 +169,7 @@ export async function readSnapshotFile(context: CliContext, file: string): Promi
   const failed = "Error opening snapshot file";
   const size = (await orFail(failed, context.host.stat(file)))?.size ?? 0;
   if (size > archiveBytesMax) throw new CommandError(`${failed}: ${file} exceeds ${archiveBytesMax} bytes`);
-  return orFail(failed, context.host.readFile(file, { checksLinks: true }));
+  return orFail(failed, context.host.readFile(file));
 }
 
 /**

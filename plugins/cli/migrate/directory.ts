@@ -193,7 +193,7 @@ export async function checkStopped(directory: DataDirectory, written: string | u
 export async function readRecord({ host, path }: DataDirectory, name: string): Promise<MoveRecord | undefined> {
   const folder = `${path}/${name}`;
   if (!(await listDirectory(host, folder)).includes(recordName)) return undefined;
-  const content = text(await host.readFile(`${folder}/${recordName}`, { checksLinks: true }));
+  const content = text(await host.readFile(`${folder}/${recordName}`));
   try {
     return JSON.parse(content);
   } catch {

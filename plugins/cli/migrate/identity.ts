@@ -74,7 +74,7 @@ export async function checkIdentity(
 async function readNodeId({ host, path, settings }: DataDirectory): Promise<string | undefined> {
   if (settings.config?.nodeId) return settings.config.nodeId.toLowerCase();
   if ((await host.stat(`${path}/node-id`)) === undefined) return undefined;
-  return text(await host.readFile(`${path}/node-id`, { checksLinks: true }))
+  return text(await host.readFile(`${path}/node-id`))
     .trim()
     .toLowerCase();
 }

@@ -104,9 +104,7 @@ async function readSnapshotServers(
   program: ConsulOrProconsul,
   path: string,
 ): Promise<ArchiveMeta["servers"]> {
-  return program === "Consul"
-    ? parseMeta(await host.readFile(`${path}/meta.json`, { checksLinks: true })).servers
-    : files.readSnapshotServers(path);
+  return program === "Consul" ? parseMeta(await host.readFile(`${path}/meta.json`)).servers : files.readSnapshotServers(path);
 }
 
 function decodeConsulServers(data: Bytes): ArchiveMeta["servers"] {
@@ -156,7 +154,7 @@ async function* walEntries({ host }: Disk, { folder, after }: LogQuery): AsyncGe
   for (const { name, id } of segments) {
     const end = Math.min(...segments.filter((other) => other.id > id).map(({ first }) => first));
     if (end <= after + 1) continue;
-    for (const entry of segmentEntries(name, await host.readFile(`${folder}/wal/${name}`, { checksLinks: true })))
+    for (const entry of segmentEntries(name, await host.readFile(`${folder}/wal/${name}`)))
       if (entry.index > after && entry.index < end) yield entry;
   }
 }

@@ -63,7 +63,7 @@ async function handleOffline(context: CliContext, directory: string, request: Ad
     } catch (error) {
       if (!(error instanceof AgentError) || error.cause !== directoryInUseCause || attempt === attemptsMax) throw error;
     }
-    const host = await context.host.readFile(`${directory}/${adminFile}`, { checksLinks: true }).catch(() => undefined);
+    const host = await context.host.readFile(`${directory}/${adminFile}`).catch(() => undefined);
     try {
       if (host !== undefined) return await callRendezvous(context.httpClient, { ...request, ...JSON.parse(text(host)) });
     } catch (error) {
