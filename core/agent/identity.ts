@@ -1,8 +1,10 @@
 /** The agent's own ID, by which other members and the catalog know it. */
+
 import type { AgentConfig } from "../config/config.ts";
 import { AgentError } from "../errors/errors.ts";
 import { type Crypto, type FileStore, type Host, type Logger, uuid } from "../ports/mod.ts";
 import { strictText, utf8 } from "../values/bytes.ts";
+import { procedures } from "../warnings/procedures.ts";
 
 const uuidForm = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 
@@ -32,7 +34,7 @@ export async function loadOrCreateNodeId(
   if (id !== undefined) {
     if (!uuidForm.test(id))
       throw new AgentError("config-invalid", {
-        message: `failed to setup node ID: persisted NodeID is invalid: ${whyNoUuid(id)}. Fix or remove the file node-id in the data directory`,
+        message: `failed to setup node ID: persisted NodeID is invalid: ${whyNoUuid(id)}. Correct the file node-id in the data directory. A client agent gets a new ID if you move the file aside. If the ID of a server is lost, follow ${procedures.resetServer}`,
       });
     return id;
   }

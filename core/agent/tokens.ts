@@ -113,7 +113,7 @@ function decodeFile(content: Bytes): Secrets {
     return secrets;
   } catch {
     // The parser's own error would quote the secrets.
-    const message = `Cannot read ${fileName} in the data directory: it is not a JSON object. Remove it, and set the agent's tokens again`;
+    const message = `Cannot read ${fileName} in the data directory: it is not a JSON object. Move it aside, and set the agent's tokens again`;
     throw new AgentError("config-invalid", { message });
   }
 }

@@ -109,7 +109,7 @@ export class Replica {
     if (saved?.settings === this.#digest) this.#progress = [...saved.streams];
     else {
       if (saved === undefined && (await this.#removals([{ prefix: "" }, {}])).length > 0)
-        throw followConfigError("this server has data of its own, which the replica would erase. Use an empty data directory");
+        throw followConfigError("this server has data of its own, which the replica would erase. Use a new data directory");
       // The file says first that no row is valid, in case the agent is killed during the removal.
       await server.files.put(fileName, utf8(JSON.stringify({ settings: "", streams: [] })));
     }

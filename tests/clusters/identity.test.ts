@@ -62,7 +62,7 @@ describe("the identity of servers", () => {
       const message = new RegExp(`The log of the leader ${id} contradicts this server's entry \\d+`);
       assert.match(ahead.agent.output, message);
       assert.match(readFileSync(join(ahead.folder, "raft/conflict"), "utf8"), message);
-      await assert.rejects(group.begin(ahead), /ended with code 1 before it ran.*remove the file raft\/conflict/s);
+      await assert.rejects(group.begin(ahead), /ended with code 1 before it ran.*move the file raft\/conflict/s);
 
       rmSync(ahead.folder, { recursive: true });
       await group.restart(ahead);

@@ -43,7 +43,7 @@ describe("a server whose memory is full", () => {
       while (count < writesMax && (await write(server, count)).status === 200) count++;
       assert.ok(count > 20, `only ${count} writes fit`);
       const refused = await write(client, count);
-      assert.deepEqual([refused.status, /Insufficient memory on the leader: .* Delete keys/.test(refused.body)], [507, true]);
+      assert.deepEqual([refused.status, /Insufficient memory on the leader: .* more memory/.test(refused.body)], [507, true]);
       await server.said(/memory is over 85 % full/);
       await client.stop();
       for (const kind of ["service", "check"]) {

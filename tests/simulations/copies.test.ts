@@ -51,7 +51,7 @@ describe("copied servers", () => {
         assert.notDeepEqual(stopped, []);
         for (const machine of stopped) {
           assert.ok(hasLogged(datacenter, machine, "contradicts this server's entry"));
-          await assert.rejects(restart(datacenter, machine), /contradicts this server's entry.*remove the file raft\/conflict/);
+          await assert.rejects(restart(datacenter, machine), /contradicts this server's entry.*move the file raft\/conflict/);
         }
       },
     );

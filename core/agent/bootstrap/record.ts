@@ -8,6 +8,7 @@
  * nothing relies on it, and the next change replaces it, so it does not matter whether the disk
  * kept it.
  */
+
 import { encode, tryDecode } from "../../codec/cbor.ts";
 import { crc32 } from "../../codec/checksums.ts";
 import { AgentError } from "../../errors/errors.ts";
@@ -16,6 +17,7 @@ import { serversMax } from "../../raft/membership.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { Bytes } from "../../values/bytes.ts";
 import { asNodeIdList } from "../../values/ids.ts";
+import { procedures } from "../../warnings/procedures.ts";
 import {
   type AcceptedProposal,
   type Attempt,
@@ -100,7 +102,7 @@ export function createRecordStore(files: Pick<FileStore, "get" | "put">): Record
       const record = decodeRecord(file);
       if (record !== undefined) return record;
       throw new AgentError("storage-failed", {
-        message: `The file ${recordFileName} in the data directory is corrupt. It records which cluster this server promised to join: remove it only when no server of that cluster is left, or start with an empty data directory`,
+        message: `The file ${recordFileName} in the data directory is corrupt. It records which cluster this server promised to join: move it aside only when no server of that cluster is left. If that cluster has a leader, follow ${procedures.resetServer}`,
       });
     },
     save: (record) => files.put(recordFileName, encodeRecord(record)),

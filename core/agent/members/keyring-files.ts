@@ -47,7 +47,7 @@ export interface KeyringFilesOptions {
 }
 
 const fileNames = { lan: "serf/local.keyring", wan: "serf/remote.keyring" } as const;
-const howToMend = "Restore the file from a backup, or remove it and start with `encrypt` set to the cluster's key";
+const howToMend = "Restore the file from a backup, or move it aside and start with `encrypt` set to the cluster's key";
 
 /**
  * Reads the keyrings of an agent's pools, or makes them. Rejects with `config-invalid`, in Consul's

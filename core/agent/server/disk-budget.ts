@@ -56,7 +56,7 @@ const firstMeasureTimeout: Millis = 1000;
 const measurementAgeMax: Millis = 15_000;
 
 const warningTypes = { low: diskLow, full: diskFull } as const;
-const remedy = "Delete keys or deregister services, or give the servers more disk space";
+const remedy = "Give the servers more disk space, or save a snapshot and then remove unused keys and services";
 
 export interface DiskBudgetOptions {
   readonly storage: Pick<Storage, "measureSpace" | "snapshots">;
@@ -277,7 +277,7 @@ export class DiskBudget {
   }
 }
 
-const restoreRemedy = "The state is unchanged. Delete data first, or give the servers more disk space";
+const restoreRemedy = "The state is unchanged. Give the servers more disk space, or save a snapshot and then remove unused data";
 
 /** The room for the next snapshot. */
 function spareOf({ freeBytes, reclaimableBytes }: DiskSpace): number {

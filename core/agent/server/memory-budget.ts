@@ -57,7 +57,7 @@ function mayShrink(command: Command): boolean {
   return command.kind !== "register" && command.kind !== "coordinates" && command.kind !== "barrier";
 }
 
-const remedy = "Delete keys or deregister services, or give the servers more memory";
+const remedy = "Give the servers more memory, or save a snapshot and then remove unused keys and services";
 
 export interface MemoryBudgetOptions {
   /** If undefined, no write is rejected. */
@@ -108,7 +108,7 @@ export class MemoryBudget {
     this.#budget = memoryShare("data", this.#limits);
     this.#least = Math.min(this.#budget.heap, this.#budget.total);
     this.#knownAt = options.clock.monotonic();
-    const logRemedy = `${memoryRemedy("data", this.#limits)} at each server, or delete keys or deregister services`;
+    const logRemedy = `${memoryRemedy("data", this.#limits)} at each server, or save a snapshot and then remove unused keys and services`;
     this.#stateLog = new BudgetLog(options, {
       ok: "memory is sufficient again",
       low: `memory is over 70 % full; at 85 % a leader refuses writes that add data. ${logRemedy}`,

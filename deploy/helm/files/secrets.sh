@@ -61,7 +61,7 @@ for secret in $SECRETS; do
     mv response "$secret.json"
     before=$(jq -r '.metadata.annotations["proconsul/server-name"] // "" | ltrimstr("server.")' "$secret.json")
     [ -z "$before" ] || [ "$before" = "$DATACENTER.$DOMAIN" ] ||
-      fail "The Secret $NAME-$secret is from an installation with the datacenter and domain $before. Give those again, or delete its Secrets and volumes."
+      fail "The Secret $NAME-$secret is from an installation with the datacenter and domain $before. Give those again, or install into another namespace."
   else
     missing+=("$secret")
   fi

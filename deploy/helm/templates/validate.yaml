@@ -133,7 +133,7 @@ rendered. Elsewhere, datacenter.yaml and files/secrets.sh protect the datacenter
   {{- with lookup "v1" "Secret" $.Release.Namespace $secretName }}
     {{- $before := dig "annotations" "proconsul/server-name" "" .metadata }}
     {{- if and $before (ne $before (include "proconsul.serverName" $)) }}
-      {{- fail (printf "The Secret %s is from an installation with the datacenter and domain %s. Give those again, or delete its Secrets and volumes" $secretName (trimPrefix "server." $before)) }}
+      {{- fail (printf "The Secret %s is from an installation with the datacenter and domain %s. Give those again, or install into another namespace" $secretName (trimPrefix "server." $before)) }}
     {{- end }}
   {{- else }}
     {{- $missing = append $missing $key }}

@@ -14,7 +14,7 @@ export function fileStorage(files: FileStore, directory: string): RendezvousStor
     const content = text((await files.get(key)) ?? emptyBytes);
     const value = content.slice(content.indexOf(" ") + 1, -1);
     if (content === contentOf(key, value)) return value;
-    const message = `The file ${directory}/${key} is corrupt. Restore it from a backup, or delete it to do without this record.`;
+    const message = `The file ${directory}/${key} is corrupt. Restore it from a backup, or move it aside to do without this record.`;
     throw new AgentError("storage-failed", { message });
   };
   return {

@@ -148,7 +148,7 @@ function checkLaterFiles(move: MigrationOptions): string | undefined {
 /** Servers that 1.0.0-rc.1 prepared start at term 1, so this one would win an election. */
 function checkRelease(move: MigrationOptions): string | undefined {
   if (!isMoveBackOfSeveralVoters(move) || move.snapshot.meta.release !== "1.0.0-rc.1") return undefined;
-  return "This cluster ran Proconsul 1.0.0-rc.1. If you prepared another server with that release, Consul can elect this server as its leader and lose all writes since the migration. If Consul is already running, start this server with an empty data directory instead. Use -force only if you prepare every server with the release that you are running now";
+  return "This cluster ran Proconsul 1.0.0-rc.1. If you prepared another server with that release, Consul can elect this server as its leader and lose all writes since the migration. If Consul is already running, move this server's data directory aside and start it as a new server instead. Use -force only if you prepare every server with the release that you are running now";
 }
 
 /**

@@ -72,7 +72,7 @@ async function planUndo(directory: DataDirectory, to: ConsulOrProconsul) {
   const kept = await findKeptLog(directory, from);
   if (kept === undefined && owner !== from)
     throw new CommandError(
-      `Cannot undo the migration, because there is no ${from} Raft log in ${path}/${keptLogName(from)}. Migrate the cluster with ${moveCommands(from)} instead. If you have already rolled back the other servers, start ${from} on this server with an empty data directory`,
+      `Cannot undo the migration, because there is no ${from} Raft log in ${path}/${keptLogName(from)}. Migrate the cluster with ${moveCommands(from)} instead. If you have already rolled back the other servers, move this server's data directory aside, and start ${from} as a new server`,
     );
   const reasons: (string | undefined)[] = [];
   const record = await readRecord(directory, "raft");

@@ -18,11 +18,13 @@
  * After `consul migrate` has moved a cluster, candidates with a log from before the move are
  * ignored, too.
  */
+
 import type { Peers } from "../../../peers/peers.ts";
 import { type Clock, formatAddress, type Logger } from "../../../ports/mod.ts";
 import type { RaftMessage, RaftServer } from "../../../raft/messages.ts";
 import { majority } from "../../../raft/quorum.ts";
 import type { LogIndex, Millis, NodeId, Term } from "../../../types/ids.ts";
+import { procedures } from "../../../warnings/procedures.ts";
 
 /**
  * The longest wait for a partition to heal. Even with the election after it, this is shorter than
@@ -126,7 +128,7 @@ export class ElectionGuard {
     const lostIndex = peers.lostIndexOf(peer);
     const mayLackEntries = this.#followed !== undefined || this.#wasCutOff || raft.lastIndex < (lostIndex ?? 0);
     if ((mayLackEntries || !this.#hasHadLeader) && this.#isEmptyAtNewAddress(peer))
-      return `The voter at the new address ${formatAddress(at)} has an empty log, and this server may lack the last writes. Start the missing servers. If they are gone for good, recover with peers.json`;
+      return `The voter at the new address ${formatAddress(at)} has an empty log, and this server may lack the last writes. Start the missing servers. Only if they are gone for good, recover with peers.json: ${procedures.lostMajority}`;
     if (lostIndex !== undefined && mayLackEntries)
       return `The voter at ${formatAddress(at)} has lost entries of its log, which this server may lack, too. Start the missing servers. If they are gone for good, accept the loss of their last writes by restarting this server: systemctl restart consul`;
     if (this.#awaitsSecondVoter(peer))

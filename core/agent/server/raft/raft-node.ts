@@ -550,7 +550,7 @@ export class RaftNode {
     if (servers.length === 0 || servers.some((server) => server.id === nodeId)) return;
     if (isAlone)
       throw new AgentError("config-invalid", {
-        message: `The data directory belongs to another server: its Raft configuration is ${described} and this one is ${nodeId}. Restore the file node-id, or start with an empty data directory`,
+        message: `The data directory belongs to another server: its Raft configuration is ${described} and this one is ${nodeId}. Restore the file node-id to keep the data. To start without the data, move the data directory aside`,
       });
     this.#logger.log("warn", "this server is not in its own Raft configuration", { servers: described });
   }

@@ -80,7 +80,7 @@ export async function recoverRaftConfiguration(options: RecoveryOptions, held: S
   const conflict = await files.get(conflictName);
   if (conflict !== undefined)
     throw new AgentError("log-conflict", {
-      message: `${text(conflict).trim()}. Choose the history to keep, as docs/guides/recovery.md describes. Then remove the file ${conflictName} from the data directory`,
+      message: `${text(conflict).trim()}. Choose the history to keep, as docs/guides/recovery.md describes. If you keep this one, move the file ${conflictName} in the data directory aside`,
     });
   const before = await keptRecovery(files, held);
   if ((await files.get(peersInfoFileName)) === undefined) {
@@ -136,7 +136,7 @@ async function keptRecovery(files: FileStore, held: StoredState): Promise<Recove
   const recovered = decodeRecoveryRecord(bytes);
   if (recovered === undefined) {
     throw new AgentError("storage-failed", {
-      message: `Cannot resume: the file ${recoveredFileName} in the data directory holds the Raft configuration, but cannot be read. Remove it, and write a new peers.json`,
+      message: `Cannot resume: the file ${recoveredFileName} in the data directory holds the Raft configuration, but cannot be read. Move it aside, and write a new peers.json`,
     });
   }
   if (!isRecoverySuperseded(recovered, held)) return recovered;

@@ -8,7 +8,7 @@ import { recordingLogger } from "../../endpoints/rpc-pair.ts";
 
 const first = "tbLJg26ZJyJ9pK3qhc9jig==";
 const second = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
-const mend = "Restore the file from a backup, or remove it and start with `encrypt` set to the cluster's key";
+const mend = "Restore the file from a backup, or move it aside and start with `encrypt` set to the cluster's key";
 
 interface Given {
   readonly encrypt?: string;

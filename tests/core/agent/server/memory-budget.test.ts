@@ -12,7 +12,7 @@ import { checkFields, registration, serviceFields } from "../../../support/regis
 import { putDefaults, putIntention, putQuery } from "../../../support/routing-records.ts";
 
 const mebibyte = 2 ** 20;
-const rejection = { code: "insufficient-memory", message: /takes 90 MiB of the 100 MiB .* Delete keys/ };
+const rejection = { code: "insufficient-memory", message: /takes 90 MiB of the 100 MiB .* more memory/ };
 const put = (key: string, value: string): Command => ({
   kind: "kv",
   op: { op: "set", key, value: utf8(value), flags: 0 },
