@@ -1,8 +1,9 @@
 /** Runs plugins/audit, which is written for the stable interface, as a built-in feature. */
+import type { AuditConfig } from "../../core/config/audit.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
-import type { AuditSettings } from "../../plugins/audit/plugin.ts";
 import type { Plugin } from "../plugin/plugin.ts";
 
+type AuditSettings = AuditConfig & { readonly print: (stream: "stdout" | "stderr", line: string) => void };
 type AuditPlugin = Pick<Plugin<AuditSettings>, "name" | "setup">;
 
 /** Most agents have no audit log, and load neither the plugin nor the stable interface. */

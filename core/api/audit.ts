@@ -1,4 +1,6 @@
-/** Names the records that commands affect, for the audit log. Values and secrets are never copied. */
+/**
+ * Names the records that commands affect, for the audit log. Values and secrets are never copied.
+ */
 
 import type { Catalog } from "../catalog/catalog.ts";
 import {

@@ -21,7 +21,9 @@ export function localCheckTarget({ local, config }: Holder, id: string, action: 
   return checkTarget(config.nodeName, local.checks.get(id)?.check ?? { checkId: id, name: "" }, action);
 }
 
-/** Returns the service, the instance of another service that had its ID, its sidecar and its checks. */
+/**
+ * Returns the service, the instance of another service that had its ID, its sidecar and its checks.
+ */
 export function registeredServiceTargets(holder: Holder, definition: ServiceDefinition): readonly AuditTarget[] {
   const node = holder.config.nodeName;
   const id = definition.id || definition.name;

@@ -87,7 +87,9 @@ export interface LocalApi {
    * removal is sent to the catalog with it, so that the servers' audit log names the right token.
    */
   deregisterService(id: string, permit?: PermissionGuard, requester?: string): Promise<void>;
-  /** True if a `sidecar_service` has defined this service, so that it is removed with its parent. */
+  /**
+   * True if a `sidecar_service` has defined this service, so that it is removed with its parent.
+   */
   isSidecar(id: string): boolean;
   registerCheck(definition: CheckDefinition, permit?: PermissionGuard): Promise<void>;
   deregisterCheck(id: string, permit?: PermissionGuard, requester?: string): Promise<void>;

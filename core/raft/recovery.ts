@@ -64,7 +64,9 @@ export function isEmptyState({ hardState, entries, snapshot }: StoredState): boo
   return hardState.term === 0 && entries.length === 0 && snapshot === undefined;
 }
 
-/** A term is in the log before anything of that term is. So a log without it is not the snapshot's. */
+/**
+ * A term is in the log before anything of that term is. So a log without it is not the snapshot's.
+ */
 export function isLogLost({ hardState, snapshot }: StoredState): boolean {
   return hardState.term < (snapshot?.term ?? 0);
 }

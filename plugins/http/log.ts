@@ -29,8 +29,8 @@ export function redactUrlTokens(target: string): string {
 }
 
 /**
- * The ID of a session or a prepared query grants access, and people paste a secret where an accessor
- * belongs. The first digits of each suffice to find the record.
+ * The ID of a session or a prepared query grants access, and people paste a secret where an
+ * accessor belongs. The first digits of each suffice to find the record.
  */
 const sensitiveId =
   /(?:\/acl\/token\/|\/session\/(?:destroy|renew|info)\/|[?&](?:accessor|acquire|release)=|\/v1\/query\/(?=[\da-f]{8}-))([\w-]{9,})/;

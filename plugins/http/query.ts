@@ -111,8 +111,8 @@ export function parseWait(wait: string): Millis {
 
 /**
  * Returns undefined for the agent's own datacenter. Consul accepts the long name since 1.16. Before
- * that it ignored it, and the wrong datacenter answered. The audit log records this datacenter, so a
- * route that calls this must use the result.
+ * that it ignored it, and the wrong datacenter answered. The audit log records this datacenter, so
+ * a route that calls this must use the result.
  */
 export function readDatacenter(request: HttpRequest, agent: AgentApi): string | undefined {
   const datacenter = request.query.get("dc") || request.query.get("datacenter");

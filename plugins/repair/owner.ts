@@ -137,7 +137,9 @@ async function requireOwnToken(owner: RepairContext, { kind, id }: Repair, neede
   throw refused(owner, `${reason}. ${remedy}, or use that agent's own HTTP API`);
 }
 
-/** `permit` throws to forbid the repair. `token` sends the change to the catalog, unless it is "". */
+/**
+ * `permit` throws to forbid the repair. `token` sends the change to the catalog, unless it is "".
+ */
 async function carryOut(
   { agent: { local } }: RepairContext,
   repair: Repair,

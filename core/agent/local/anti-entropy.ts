@@ -389,9 +389,9 @@ export class AntiEntropy {
   }
 
   /**
-   * True if another check may take the place of a removed one. That must reach the catalog first, or
-   * the service would be listed as healthy in between. But a row with a local check's ID has to make
-   * room for it.
+   * True if another check may take the place of a removed one. That must reach the catalog first,
+   * or the service would be listed as healthy in between. But a row with a local check's ID has to
+   * make room for it.
    */
   #mayBeReplaced(checkId: string): boolean {
     if (this.#state.checks.has(checkId)) return false;

@@ -2,8 +2,8 @@
  * Finds the services that may lack a check because its file is damaged. They would be listed as
  * healthy, so the agent keeps them in maintenance mode until the check is registered again.
  *
- * Only the file's name is left, which is a hash of the check's ID. A default ID reveals the service.
- * A check with any other ID may belong to any service, or to the node.
+ * Only the file's name is left, which is a hash of the check's ID. A default ID reveals the
+ * service. A check with any other ID may belong to any service, or to the node.
  */
 import { serviceMaintenanceId } from "../../catalog/model/check-ids.ts";
 import type { LocalState } from "./local.ts";

@@ -28,7 +28,9 @@ export interface ServiceDefaultsMerger {
 export interface Removal {
   /** True if its check was critical for too long. */
   readonly isReaped?: boolean;
-  /** The secret of the caller who asked for it, or "" if that is unknown. Undefined if nobody did. */
+  /**
+   * The secret of the caller who asked for it, or "" if that is unknown. Undefined if nobody did.
+   */
   readonly requester?: string | undefined;
 }
 

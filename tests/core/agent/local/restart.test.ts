@@ -115,7 +115,9 @@ describe("a restart", () => {
     assert.deepEqual(warnings.names, []);
   });
 
-  /** Restarts an agent with the services "db" and "web", after the file of web's check was emptied. */
+  /**
+   * Restarts an agent with the services "db" and "web", after the file of web's check was emptied.
+   */
   async function restartWithDamagedCheck(checkId: string) {
     const first = await startAgent();
     const web = service("web", { checks: [ttlCheck(checkId)] });
