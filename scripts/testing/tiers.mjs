@@ -38,7 +38,7 @@ const rows = [
   { files: /^ui\/(?:keys|night|traps|limits)$/, once: "long" },
   // It installs VitePress, and builds the whole site.
   { files: /^ui\/docs-site$/, once: "long" },
-  { files: /^clusters\/(?:tutorials|large-writes|identity)$/, once: "long" },
+  { files: /^clusters\/(?:tutorials|large-writes|identity|procedures)$/, once: "long" },
   // Rollup and webpack take long for the whole package. program/package covers esbuild in --all.
   { files: /^targets\/bundlers$/, once: "long", only: "node" },
   // It builds everything, and each part has a test in --all.
