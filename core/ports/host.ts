@@ -90,8 +90,8 @@ export interface Host {
   readDirectory(path: string): Promise<readonly string[]>;
   /** Creates a directory and its missing parents durably. Does nothing if it already exists. */
   makeDirectory(path: string): Promise<void>;
-  /** Appends to a file. A missing file is created with the mode 0600. */
-  appendFile(path: string, content: Bytes): Promise<void>;
+  /** Appends to a file. A missing file is created with `mode`, by default 0600. */
+  appendFile(path: string, content: Bytes, mode?: number): Promise<void>;
 
   /** `stdout` and `stderr` block until everything is written, however slow the reader is. */
   stdout(text: string | Bytes): void;

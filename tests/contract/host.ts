@@ -50,6 +50,11 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
       assert.deepEqual(await host.readDirectory(path("deep")), ["est"]);
     });
 
+    itExceptOn({ win32: "files have no modes" }, "Host.appendFile creates an empty file with the given mode", async () => {
+      await host.appendFile(path("log"), utf8(""), 0o400);
+      assert.equal(statSync(path("log")).mode & 0o777, 0o400);
+    });
+
     itExceptOn(
       { win32: "files have no modes" },
       "Host.appendFile creates a file for its owner alone, and keeps the mode of an existing one",

@@ -162,19 +162,16 @@ describe("watches of a client agent", () => {
 });
 
 describe("log files", () => {
-  it("-log-file creates timestamped files, rotates at -log-rotate-bytes and prunes to -log-rotate-max-files", async () => {
+  it("-log-file appends to the named file, rotates it at -log-rotate-bytes and prunes to -log-rotate-max-files", async () => {
     const folder = temporaryFolder();
-    writeFileSync(join(folder, "agent.txt"), "what was there\n");
     const args = ["-dev", `-log-file=${folder}/agent.txt`, "-log-rotate-bytes=200", "-log-rotate-max-files=2"];
     const agent = await RunningAgent.start({ args });
     await agent.said(/Synced node info/);
     agent.signal("SIGINT");
     await agent.ended();
     const names = readdirSync(folder).sort();
-    assert.equal(names.length, 4, names.join(" "));
-    for (const name of names.slice(0, 3)) assert.match(name, /^agent-\d{19}\.txt$/);
-    assert.equal(readFileSync(join(folder, "agent.txt"), "utf8"), "what was there\n");
-    const last = readFileSync(join(folder, names[2] as string), "utf8");
+    assert.match(names.join(" "), /^(?:agent-\d{19}\.txt ){2}agent\.txt$/);
+    const last = readFileSync(join(folder, "agent.txt"), "utf8");
     assert.match(last, /^\d{4}-\S+Z \[/);
     assert.match(last, /\[INFO\] {2}agent: Exit code: code=1\n$/);
   });
@@ -182,6 +179,6 @@ describe("log files", () => {
   it("`consul agent` exits with 1 when -log-file cannot be created", async () => {
     const { code, stderr } = await run(consulPath, ["agent", "-dev", "-log-file=/nonexistent/agent"]);
     assert.equal(code, 1);
-    assert.match(stderr, /^==> Failed to setup logging: open \/nonexistent\/agent-\d{19}\.log: no such file or directory/);
+    assert.match(stderr, /^==> Failed to setup logging: open \/nonexistent\/agent: no such file or directory/);
   });
 });

@@ -80,7 +80,8 @@ export class FakeHost implements Host {
     if (this.#files.has(path)) throw new AgentError("rejected", { message: `open ${path}: file exists` });
     await this.writeFile(path, content, mode);
   }
-  async appendFile(path: string, content: Bytes): Promise<void> {
+  async appendFile(path: string, content: Bytes, mode?: number): Promise<void> {
+    if (!this.#files.has(path) && mode !== undefined) this.modes.set(path, mode);
     this.#files.set(path, concat([this.#files.get(path) ?? utf8(""), content]));
   }
   async removeFile(path: string): Promise<void> {

@@ -104,7 +104,7 @@ async function assertFacilitiesWork(wine: Wine, started: Awaited<ReturnType<type
   assert.equal(saved.code, 0, `${saved.output}\n${agent.output()}`);
   assert.match((await wine.run([...consul, "agent", "-dev", "-syslog"])).output, /syslog: that needs Linux/);
   wine.stop();
-  assert.match(readdirSync(join(wine.drive, "logs")).join(""), /^(?:consul-\d+\.log){2,3}$/);
+  assert.match(readdirSync(join(wine.drive, "logs")).sort().join(""), /^(?:consul-\d+\.log){2,3}(?:consul\.log)?$/);
 }
 
 describe("an agent under Wine", needsWine, () => {

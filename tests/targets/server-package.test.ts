@@ -127,7 +127,7 @@ describe("the server packages", { skip }, () => {
     const [user, kibibytes] = (await system.type(`ps -o user=,rss= ${await unit("MainPID")}`)).split(/ +/);
     console.log(`MEASURED: the unit takes a write ${took} ms after its start, with ${megabytes(Number(kibibytes) * 1024)}`);
     assert.equal(user, "consul");
-    await system.retry("grep INFO /var/log/consul/consul-*.log");
+    await system.retry("grep INFO /var/log/consul/consul.log");
   });
 
   it("`systemctl reload consul` rejects invalid config and loads a script check that runs sandboxed", async () => {

@@ -65,7 +65,7 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
         for (let at = path; at.length > first.length; at = paths().dirname(at)) await syncName(at);
         await syncName(first);
       }),
-    appendFile: (path, content) => inGoWords("open", path, () => appendFile(path, content)),
+    appendFile: (path, content, mode = 0o600) => inGoWords("open", path, () => appendFile(path, content, mode)),
 
     stdout: (written) => write(1, written),
     stderr: (written) => write(2, written),
@@ -255,9 +255,9 @@ async function* readPieces(path: string, opening: typeof wordedLikeGo): AsyncGen
   }
 }
 
-async function appendFile(path: string, content: Bytes): Promise<void> {
+async function appendFile(path: string, content: Bytes, mode: number): Promise<void> {
   const append = async (): Promise<void> => {
-    const file = await open(path, "a", 0o600);
+    const file = await open(path, "a", mode);
     await file.writeFile(content).finally(() => file.close());
   };
   const deno = denoFiles;

@@ -1,16 +1,15 @@
 /**
- * Writes the log to files. A new file is begun when the current one is too large or too old. Names
- * and rules are those of Consul 1.8.
+ * Appends the log to a file, which gets a timestamp in its name when it is rotated.
  *
- *   -log-file=dir/          dir/consul-1795196520800925510.log      the time at which the file was created, in nanoseconds
- *   -log-file=dir/my.txt    dir/my-1795196531356501384.txt
- *   -log-file=dir/agent     dir/agent-1795196534851026327.log
+ *   -log-file=     current file      rotated file, with the time of the rotation in nanoseconds
+ *   dir/           dir/consul.log    dir/consul-1795196520800925510.log
+ *   dir/my.txt     dir/my.txt        dir/my-1795196531356501384.txt
+ *   dir/agent      dir/agent         dir/agent-1795196534851026327.log
  *
- * Every start of the agent begins a new file; existing files are never written to. When the file
- * has reached `rotateBytes` or the age `rotateDuration`, the next line begins a new one. Before
- * that, the oldest files are removed, so that `maxFiles` stay besides the new one (with 0 all, with
- * a negative number none). Consul removes whatever looks like "my-*.txt". Here the middle must be
- * digits, so that the files of another agent called "my-other.txt" are safe.
+ * When the file has reached `rotateBytes`, or was written for `rotateDuration`, the next line
+ * rotates it. Then, and at startup, the oldest rotated files are removed, so that `maxFiles` stay
+ * (with 0 all, with a negative number none). Consul removes whatever looks like "my-*.txt". Here
+ * the middle must be digits, so that the files of another agent called "my-other.txt" are safe.
  */
 
 import { messageOf } from "../../../core/errors/errors.ts";
@@ -18,7 +17,7 @@ import { LineQueue } from "../../../core/limits/line-queue.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { Host } from "../../../core/ports/host.ts";
 import type { Millis } from "../../../core/types/ids.ts";
-import { utf8 } from "../../../core/values/bytes.ts";
+import { emptyBytes, utf8 } from "../../../core/values/bytes.ts";
 import { logOutputFailing } from "../../../core/warnings/resources.ts";
 import type { WarningSink } from "../../../core/warnings/warnings.ts";
 
@@ -29,7 +28,7 @@ export interface LogFileOptions {
   readonly rotateBytes: number;
   readonly rotateDuration: Millis;
   readonly maxFiles: number;
-  readonly host: Pick<Host, "writeFile" | "appendFile" | "removeFile" | "readDirectory" | "withSlashes">;
+  readonly host: Pick<Host, "appendFile" | "renameFile" | "removeFile" | "stat" | "isLink" | "readDirectory" | "withSlashes">;
   readonly clock: Pick<Clock, "wall" | "monotonic">;
   /**
    * Formats the line that says how many lines are missing, because the disk did not keep up or
@@ -55,7 +54,8 @@ export class LogFile {
   readonly #directory: string;
   readonly #prefix: string;
   readonly #extension: string;
-  #current = "";
+  readonly #path: string;
+  #isBegun = false;
   #lastStamp = "";
   #begunAt: Millis = 0;
   #bytes = 0;
@@ -72,6 +72,7 @@ export class LogFile {
     const slash = (options.host.withSlashes?.(options.path) ?? options.path).lastIndexOf("/") + 1;
     this.#directory = options.path.slice(0, slash);
     const name = options.path.slice(slash) || defaultName;
+    this.#path = this.#directory + name;
     const dot = name.lastIndexOf(".");
     this.#extension = dot < 0 ? ".log" : name.slice(dot);
     this.#prefix = `${dot < 0 ? name : name.slice(0, dot)}-`;
@@ -109,14 +110,14 @@ export class LogFile {
   }
 
   async #append(lines: readonly string[]): Promise<void> {
-    const isBegun = this.#current !== "";
+    const isBegun = this.#isBegun;
     if (!isBegun) await this.begin();
     let together = this.#torn && isBegun ? "\n" : "";
     this.#torn = false;
     const flush = async (): Promise<void> => {
       const content = utf8(together);
       together = "";
-      if (content.length > 0) await this.#options.host.appendFile(this.#current, content);
+      if (content.length > 0) await this.#options.host.appendFile(this.#path, content, fileMode);
     };
     for (const line of lines) {
       if (this.#isFull()) {
@@ -135,12 +136,20 @@ export class LogFile {
     return (rotateBytes > 0 && this.#bytes >= rotateBytes) || clock.monotonic() - this.#begunAt >= rotateDuration;
   }
 
-  /** If no file can be created any more, the old one stays in use. */
+  /** If the file cannot be renamed, it stays in use until the next rotation is due. */
   async #rotate(): Promise<void> {
+    const { host, clock } = this.#options;
+    this.#begunAt = clock.monotonic();
+    this.#bytes = 0;
+
     try {
-      // An old file that cannot be removed, as one in a viewer on Windows, must not stop rotation.
-      await this.#prune().catch((error: unknown) => this.#reportError(messageOf(error)));
-      await this.begin();
+      // A path such as /dev/stdout must keep its name.
+      const isRegularFile = (await host.stat(this.#path))?.kind === "file" && !(await host.isLink(this.#path));
+      if (!isRegularFile) return;
+
+      this.#lastStamp = this.#stamp();
+      await host.renameFile(this.#path, `${this.#directory}${this.#prefix}${this.#lastStamp}${this.#extension}`);
+      await this.#prune();
     } catch (error) {
       this.#reportError(messageOf(error));
     }
@@ -161,18 +170,19 @@ export class LogFile {
   }
 
   /**
-   * Begins a new file, whatever exists. Rejects with the host's text ("open dir/x-1795….log: no
-   * such file or directory").
+   * Creates the file, or continues it. Rejects with the host's text ("open dir/x.log: no such file
+   * or directory").
    */
   async begin(): Promise<void> {
     const { host, clock } = this.#options;
-    const stamp = this.#stamp();
-    const path = `${this.#directory}${this.#prefix}${stamp}${this.#extension}`;
-    await host.writeFile(path, utf8(""), fileMode);
-    this.#current = path;
-    this.#lastStamp = stamp;
+    await host.appendFile(this.#path, emptyBytes, fileMode);
+    // Earlier runs count, or an agent that restarts often would never rotate its file.
+    this.#bytes = (await host.stat(this.#path))?.size ?? 0;
     this.#begunAt = clock.monotonic();
-    this.#bytes = 0;
+    this.#isBegun = true;
+
+    // An old file that cannot be removed, as one in a viewer on Windows, must not stop the agent.
+    await this.#prune().catch((error: unknown) => this.#reportError(messageOf(error)));
   }
 
   /**

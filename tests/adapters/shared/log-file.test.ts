@@ -44,27 +44,43 @@ describe("a log file", () => {
     assert.deepEqual([...host.modes.values()], [0o640]);
   });
 
-  const names: readonly (readonly [path: string, file: string])[] = [
-    ["log/", "consul-1700000000000000000.log"],
-    ["log/my.txt", "my-1700000000000000000.txt"],
-    ["log/agent", "agent-1700000000000000000.log"],
-    ["log/a.b.c", "a.b-1700000000000000000.c"],
-    ["log/.hidden", "-1700000000000000000.hidden"],
+  const names: readonly (readonly [path: string, current: string, rotated: string])[] = [
+    ["log/", "consul.log", "consul-1700000000000000000.log"],
+    ["log/my.txt", "my.txt", "my-1700000000000000000.txt"],
+    ["log/agent", "agent", "agent-1700000000000000000.log"],
+    ["log/a.b.c", "a.b.c", "a.b-1700000000000000000.c"],
+    ["log/.hidden", ".hidden", "-1700000000000000000.hidden"],
   ];
-  for (const [path, name] of names) {
-    it(`LogFile with the path ${path} writes to ${name}`, async () => {
-      const { file, files } = await scene({ path });
-      file.write("a line");
+  for (const [path, current, rotated] of names) {
+    it(`LogFile with the path ${path} writes to ${current}, and rotates it to ${rotated}`, async () => {
+      const { file, files } = await scene({ path, rotateBytes: 1 });
+      file.write("a");
+      file.write("b");
       await file.flushed();
-      assert.deepEqual(await files(), { [name]: "a line\n" });
+      assert.deepEqual(await files(), { [rotated]: "a\n", [current]: "b\n" });
     });
   }
 
-  it("LogFile creates a new file at startup and leaves existing files unchanged", async () => {
-    const { file, files } = await scene({ files: { "log/my.txt": "old", "log/my-1.txt": "older" }, maxFiles: -1 });
+  it("LogFile appends to the file of an earlier run, and counts its size towards rotation", async () => {
+    const { file, files } = await scene({ files: { "log/my.txt": "old\n" }, rotateBytes: 8 });
     file.write("new");
+    file.write("next");
     await file.flushed();
-    assert.deepEqual(await files(), { "my-1.txt": "older", "my-1700000000000000000.txt": "new\n", "my.txt": "old" });
+    assert.deepEqual(await files(), { "my-1700000000000000000.txt": "old\nnew\n", "my.txt": "next\n" });
+  });
+
+  it("LogFile removes surplus rotated files at startup", async () => {
+    const { files } = await scene({ files: { "log/my-1.txt": "", "log/my-2.txt": "" }, maxFiles: 1 });
+    assert.deepEqual(Object.keys(await files()), ["my-2.txt", "my.txt"]);
+  });
+
+  it("LogFile does not rotate a symbolic link, such as /dev/stdout", async () => {
+    const world = new FakeHost();
+    const { file } = await scene({ host: { ...bound(world), isLink: async () => true }, rotateBytes: 1 });
+    file.write("a");
+    file.write("b");
+    await file.flushed();
+    assert.equal(text(await world.readFile("log/my.txt")), "a\nb\n");
   });
 
   it("LogFile rotates by size between lines, with ordered names within one millisecond", async () => {
@@ -73,11 +89,11 @@ describe("a log file", () => {
     await file.flushed();
     assert.deepEqual(await files(), {
       "my-1700000000000000000.txt": "äää\nb\n",
-      "my-1700000000000000001.txt": "c\nd\na line of its own\n",
+      "my.txt": "c\nd\na line of its own\n",
     });
     file.write("e");
     await file.flushed();
-    assert.equal((await files())["my-1700000000000000002.txt"], "e\n");
+    assert.equal((await files())["my-1700000000000000001.txt"], "c\nd\na line of its own\n");
   });
 
   it("LogFile rotates by age at the next line after the rotation duration", async () => {
@@ -90,16 +106,16 @@ describe("a log file", () => {
     file.write("late");
     await file.flushed();
     assert.deepEqual(await files(), {
-      "my-1700000000000000000.txt": "in time\n",
-      "my-1700000006000000000.txt": "late\n",
+      "my-1700000006000000000.txt": "in time\n",
+      "my.txt": "late\n",
     });
   });
 
   const others = { "log/my-1.txt": "", "log/my-2.txt": "", "log/my-other.txt": "", "log/my-3.log": "", "log/you-1.txt": "" };
   const kept: readonly (readonly [number, readonly string[]])[] = [
-    [0, ["my-1.txt", "my-2.txt", "my-1700000000000000000.txt", "my-1700000000000000001.txt"]],
-    [2, ["my-2.txt", "my-1700000000000000000.txt", "my-1700000000000000001.txt"].sort()],
-    [-1, ["my-1700000000000000001.txt"]],
+    [0, ["my-1.txt", "my-2.txt", "my-1700000000000000000.txt"]],
+    [2, ["my-2.txt", "my-1700000000000000000.txt"]],
+    [-1, []],
   ];
   for (const [maxFiles, stay] of kept) {
     it(`LogFile rotation with log_rotate_max_files = ${maxFiles} keeps ${stay.length} of its files`, async () => {
@@ -112,13 +128,13 @@ describe("a log file", () => {
       assert.deepEqual(left, [...stay].sort());
       assert.deepEqual(
         Object.keys(await files()).filter((name) => !left.includes(name)),
-        ["my-3.log", "my-other.txt", "you-1.txt"],
+        ["my-3.log", "my-other.txt", "my.txt", "you-1.txt"],
       );
     });
   }
 
   it("LogFile.begin rejects if the file cannot be created", async () => {
-    const failing = { writeFile: () => Promise.reject(new Error("open log/my-1.txt: permission denied")) };
+    const failing = { appendFile: () => Promise.reject(new Error("open log/my-1.txt: permission denied")) };
     await assert.rejects(scene({ host: failing as unknown as FakeHost }), /open log\/my-1.txt: permission denied/);
   });
 
@@ -140,7 +156,7 @@ describe("a log file", () => {
     broken = false;
     file.write("b");
     await file.flushed();
-    const written = text(await world.readFile("log/my-1700000000000000000.txt"));
+    const written = text(await world.readFile("log/my.txt"));
     assert.equal(written, "\n2 lines are missing\na\n\n1 lines are missing\nb\n");
   });
 
@@ -151,19 +167,19 @@ describe("a log file", () => {
     file.write("a");
     file.write("b");
     await file.flushed();
-    assert.equal(text(await world.readFile("log/my-1700000000000000001.txt")), "b\n");
+    assert.equal(text(await world.readFile("log/my.txt")), "b\n");
     assert.deepEqual(errors, ["remove log/my-1.txt: permission denied"]);
   });
 
-  it("LogFile keeps writing to the current file when no new one can be created", async () => {
+  it("LogFile keeps writing to the current file when it cannot be renamed", async () => {
     const world = new FakeHost();
     const host = { ...bound(world) };
     const { file, errors } = await scene({ host, rotateBytes: 1 });
-    host.writeFile = () => Promise.reject(new Error("permission denied"));
+    host.renameFile = () => Promise.reject(new Error("permission denied"));
     file.write("a");
     file.write("b");
     await file.flushed();
-    assert.equal(text(await world.readFile("log/my-1700000000000000000.txt")), "a\nb\n");
+    assert.equal(text(await world.readFile("log/my.txt")), "a\nb\n");
     assert.deepEqual(errors, ["permission denied"]);
   });
 
@@ -180,7 +196,9 @@ describe("a log file", () => {
 
 function bound(host: FakeHost): LogFileOptions["host"] {
   return {
-    writeFile: (path, content) => host.writeFile(path, content),
+    renameFile: (from, to) => host.renameFile(from, to),
+    stat: (path) => host.stat(path),
+    isLink: () => host.isLink(),
     appendFile: (path, content) => host.appendFile(path, content),
     removeFile: (path) => host.removeFile(path),
     readDirectory: (path) => host.readDirectory(path),
