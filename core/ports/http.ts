@@ -188,6 +188,8 @@ export interface HttpClientRequest {
    * response itself is returned.
    */
   readonly redirectsMax?: number;
+  /** @unstable Lets the server of an https URL choose HTTP/2. Not for a request with `receive`. */
+  readonly offersHttp2?: boolean;
   /** Do not reuse the connection afterwards. */
   readonly closeAfter?: boolean;
   /** Aborting it ends the request, which then rejects. */

@@ -13,6 +13,8 @@ export interface Streams {
    * and in errors.
    */
   connect(to: Address, options: ConnectOptions): Promise<ByteStream>;
+  /** @unstable Like `connect`, to a Unix socket. Undefined on runtimes that have none. */
+  readonly connectUnix?: (path: string, options: ConnectOptions) => Promise<ByteStream>;
   /**
    * Resolves a host name to all its IP addresses, in order of preference. Rejects with Go's error
    * message ("lookup x on 10.0.0.2:53: no such host"). Undefined on runtimes without name
@@ -139,6 +141,8 @@ export interface PeerCertificate {
 export interface SecureStream extends ByteStream {
   /** The peer's certificate. Always set on streams returned by `Tls.wrap`. */
   readonly peer?: PeerCertificate;
+  /** The application protocol that the handshake has selected (ALPN), if any. */
+  readonly protocol?: string | undefined;
 }
 
 /**

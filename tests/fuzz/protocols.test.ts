@@ -4,9 +4,9 @@
  */
 import { FrameFloodDetector } from "../../adapters/node-api/http/http2-meter.ts";
 import { readResponseBody, readResponseHead } from "../../adapters/shared/http/http-message.ts";
-import { Http2Connection } from "../../core/agent/checks/http2.ts";
 import { ByteReader } from "../../core/codec/byte-reader.ts";
 import { decodeHeaders } from "../../core/codec/hpack.ts";
+import { Http2Connection } from "../../core/codec/http2-client.ts";
 import { readFrame } from "../../core/dns/frames.ts";
 import { decodeDnsMessage } from "../../core/dns/read-message.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";

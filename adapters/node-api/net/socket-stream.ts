@@ -30,6 +30,7 @@ export class SocketStream implements SecureStream {
   readonly local: Address;
   readonly remote: Address;
   readonly peer?: PeerCertificate;
+  readonly protocol: string | undefined;
   readonly account: ConnectionAccount | undefined;
   readonly #socket: Socket;
   readonly #chunks: Bytes[] = [];
@@ -51,8 +52,9 @@ export class SocketStream implements SecureStream {
    * `socket` must be connected and paused. `from` replaces its addresses if it is only a layer
    * above the real connection.
    */
-  constructor(socket: Socket, from?: Partial<Pick<SecureStream, "local" | "remote" | "peer" | "account">>) {
+  constructor(socket: Socket, from?: Partial<Pick<SecureStream, "local" | "remote" | "peer" | "protocol" | "account">>) {
     this.account = from?.account;
+    this.protocol = from?.protocol;
     this.#socket = socket;
     this.local = from?.local ?? { host: socket.localAddress ?? "", port: socket.localPort ?? 0 };
     this.remote = from?.remote ?? { host: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 };

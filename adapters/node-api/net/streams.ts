@@ -30,15 +30,17 @@ const evicted = new AgentError("connection-closed", { message: "too little memor
 
 /** `Streams` over node:net, on Node, Bun and Deno. */
 export function createStreams({ clock, names, admission, resourceExhaustion, open = openListener }: StreamsOptions): Streams {
-  return {
-    connect: async (to, options) =>
-      new SocketStream(
-        await resourceExhaustion.outlast(
-          (left) => connectSocket(clock, names, to, { ...options, timeout: left }),
-          options.timeout,
-          options.onResourceWait,
-        ),
+  const connect = async (to: DialTarget, options: Parameters<Streams["connect"]>[1]): Promise<SocketStream> =>
+    new SocketStream(
+      await resourceExhaustion.outlast(
+        (left) => connectSocket(clock, names, to, { ...options, timeout: left }),
+        options.timeout,
+        options.onResourceWait,
       ),
+    );
+  return {
+    connect,
+    connectUnix: (path, options) => connect({ path }, options),
     resolve: (name) => names().resolve(name),
     portOf: (service, network) => names().port(service, network),
     budget: admission.budget,

@@ -59,7 +59,8 @@ export function createTls(clock: Clock, env = grantedEnvironment()): Tls {
         options,
         trustsMachine ? await trust.authorities() : undefined,
       );
-      return new SocketStream(socket, { local: stream.local, remote: stream.remote, peer, account: stream.account });
+      const protocol = socket.alpnProtocol || undefined;
+      return new SocketStream(socket, { local: stream.local, remote: stream.remote, peer, protocol, account: stream.account });
     },
   };
 }

@@ -1,8 +1,10 @@
 import { ByteReader } from "../../../core/codec/byte-reader.ts";
+import type { Header } from "../../../core/codec/hpack.ts";
 import { AgentError, closedLocallyError, messageOf } from "../../../core/errors/errors.ts";
-import { redactUrl } from "../../../core/go/http-url.ts";
+import { type HttpUrl, redactUrl } from "../../../core/go/http-url.ts";
 import { pauseAwareClock } from "../../../core/ports/clock.ts";
 import type { HttpClient, HttpClientRequest, HttpClientResponse } from "../../../core/ports/http.ts";
+import type { ByteStream } from "../../../core/ports/streams.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
@@ -28,7 +30,7 @@ const copiedBodyBytesMax = 1_048_576;
  * `HttpClient`: HTTP/1.1 over byte streams, for checks, the command line and discovery. The
  * platforms' own clients are not used, for three reasons. A command that asks an agent one question
  * should not have to load them. Each of them words its errors differently. And the error texts of a
- * check must be Go's.
+ * check must be Go's. A request with `offersHttp2` uses HTTP/2 if the TLS handshake selects it.
  *
  *   request ──▶ redirects ──▶ one exchange: pooled or new connection ──▶ write ──▶ read head ──▶ read body
  *
@@ -107,7 +109,31 @@ async function exchangeOrRetry(
     }
   }
   const opened = await connectAlongRoute(dependencies, route, request, endsAt - dependencies.clock.monotonic(), cancel);
+  if (opened.protocol === "h2") return exchangeOnce(request, route.url, opened, cancel);
   return exchange(pool, request, route, { stream: opened, reader: new ByteReader(opened) }, cancel);
+}
+
+/** The exchange on a connection of HTTP/2, which is never kept. */
+async function exchangeOnce(
+  request: HttpClientRequest,
+  url: HttpUrl,
+  stream: ByteStream,
+  cancel: Cancel,
+): Promise<HttpClientResponse> {
+  const onAbort = (): void => stream.abort(cancel.reason as Error);
+  cancel.addEventListener("abort", onAbort);
+  try {
+    // Only checks offer HTTP/2, so commands need not load it.
+    const { exchangeOverHttp2 } = await import("./http2-exchange.ts");
+    if (cancel.aborted) throw cancel.reason;
+
+    const response = await exchangeOverHttp2(stream, request, url, requestHeaders(request, url));
+    if (cancel.aborted && codeOf(cancel.reason) === "cancelled") throw cancel.reason;
+    return response;
+  } finally {
+    cancel.removeEventListener("abort", onAbort);
+    stream.abort(closedLocallyError);
+  }
 }
 
 async function exchange(
@@ -167,19 +193,27 @@ function codeOf(error: unknown): string | undefined {
 
 function requestHead(request: HttpClientRequest, route: DialRoute): string {
   const { url, proxy } = route;
+  const whole = needsAbsoluteFormTarget(route);
+  let head = `${request.method} ${whole ? `http://${url.authority}` : ""}${url.target} HTTP/1.1\r\n`;
+  if (whole) head += proxyAuthorization(proxy);
+  for (const [name, value] of requestHeaders(request, url)) head += `${name}: ${value}\r\n`;
+  return `${head}${request.closeAfter === true ? "Connection: close\r\n" : ""}\r\n`;
+}
+
+/** Throws `bad-request` for an invalid method or header. */
+function requestHeaders(request: HttpClientRequest, url: HttpUrl): readonly Header[] {
   const given = Object.entries(request.headers ?? {}).flatMap(([name, values]) =>
     (typeof values === "string" ? [values] : values).map((value) => [name, value] as const),
   );
   const has = (name: string): boolean => given.some(([other]) => other.toLowerCase() === name);
   if (!/^[A-Za-z]{1,32}$/.test(request.method))
     throw new AgentError("bad-request", { message: `net/http: invalid method ${JSON.stringify(request.method)}` });
-  const whole = needsAbsoluteFormTarget(route);
-  let head = `${request.method} ${whole ? `http://${url.authority}` : ""}${url.target} HTTP/1.1\r\n`;
-  if (whole) head += proxyAuthorization(proxy);
-  if (!has("host")) head += `Host: ${url.authority}\r\n`;
-  if (!has("user-agent")) head += "User-Agent: Go-http-client/1.1\r\n";
+
+  const headers: Header[] = [];
+  if (!has("host")) headers.push(["Host", url.authority]);
+  if (!has("user-agent")) headers.push(["User-Agent", "Go-http-client/1.1"]);
   if (url.credentials !== undefined && !has("authorization"))
-    head += `Authorization: Basic ${toBase64(utf8(url.credentials))}\r\n`;
+    headers.push(["Authorization", `Basic ${toBase64(utf8(url.credentials))}`]);
   for (const [name, value] of given) {
     if (!/^[-!#$%&'*+.^_`|~0-9A-Za-z]+$/.test(name))
       throw new AgentError("bad-request", { message: `net/http: invalid header field name ${JSON.stringify(name)}` });
@@ -187,9 +221,9 @@ function requestHead(request: HttpClientRequest, route: DialRoute): string {
     if (/[\x00-\x08\x0a-\x1f\x7f]/.test(value))
       throw new AgentError("bad-request", { message: `net/http: invalid header field value for "${name}"` });
     if (/^(content-length|transfer-encoding|connection)$/i.test(name)) continue;
-    head += `${name}: ${value}\r\n`;
+    headers.push([name, value]);
   }
   if (request.body !== undefined || ["PUT", "POST", "PATCH"].includes(request.method))
-    head += `Content-Length: ${request.body?.length ?? 0}\r\n`;
-  return `${head}${request.closeAfter === true ? "Connection: close\r\n" : ""}\r\n`;
+    headers.push(["Content-Length", `${request.body?.length ?? 0}`]);
+  return headers;
 }

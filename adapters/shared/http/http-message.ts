@@ -167,7 +167,7 @@ async function readChunked(reader: ByteReader, options: BodyParts): Promise<void
 }
 
 /** Collects up to `bytesMax` bytes. `truncated` is only set if there was at least one more. */
-class BodyParts {
+export class BodyParts {
   readonly #bytesMax: number;
   readonly #parts: Bytes[] = [];
   readonly #receive: BodyOptions["receive"];

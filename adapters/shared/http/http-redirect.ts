@@ -15,14 +15,23 @@ export function redirectRequestOf(request: HttpClientRequest, response: HttpClie
   const url = resolveLocation(request.url, escaped);
   const to = parseHttpUrl(url);
   const { body, headers, ...rest } = request;
-  // Secrets for one host are not sent to another.
-  const secret = (name: string): boolean => /^(authorization|cookie|host|x-consul-token)$/i.test(name);
-  const staysHere = to.authority === from.authority;
-  // As in Go, an absolute address names its own host.
+  const isSameServer = to.authority === from.authority;
   const isAbsolute = /^[a-z][a-z0-9+.-]*:/i.test(location);
-  const isKept = (name: string): boolean => (staysHere || !secret(name)) && !(isAbsolute && /^host$/i.test(name));
+  const isKept = (name: string): boolean => {
+    if (/^(authorization|cookie)$/i.test(name)) return isHostOrSubdomain(to.host, from.host);
+    // As in Go, an absolute address names its own host.
+    if (/^host$/i.test(name)) return isSameServer && !isAbsolute;
+    return isSameServer || !/^x-consul-token$/i.test(name);
+  };
   const kept = Object.fromEntries(Object.entries(headers ?? {}).filter(([name]) => isKept(name)));
   const base = { ...rest, url, headers: kept };
   if (status === 307 || status === 308) return body === undefined ? base : { ...base, body };
   return { ...base, method: request.method === "HEAD" ? "HEAD" : "GET" };
+}
+
+/** Go sends credentials on to these hosts, at any port. */
+function isHostOrSubdomain(host: string, parent: string): boolean {
+  // The zone of an IPv6 address can end like a domain.
+  const isSubdomain = !host.includes(":") && host.toLowerCase().endsWith(`.${parent.toLowerCase()}`);
+  return isSubdomain || host.toLowerCase() === parent.toLowerCase();
 }

@@ -5,7 +5,7 @@ import { type HttpUrl, parseHttpUrl } from "../../../core/go/http-url.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { HttpClientRequest } from "../../../core/ports/http.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
-import type { ByteStream, Tls } from "../../../core/ports/streams.ts";
+import type { ByteStream, SecureStream, Tls } from "../../../core/ports/streams.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { toBase64, utf8 } from "../../../core/values/bytes.ts";
@@ -71,10 +71,10 @@ export function proxyAuthorization(proxy: HttpProxy | undefined): string {
 export async function connectAlongRoute(
   dependencies: HttpClientDependencies,
   route: DialRoute,
-  { tls, onResourceWait }: Pick<HttpClientRequest, "tls" | "onResourceWait">,
+  { tls, offersHttp2, onResourceWait }: Pick<HttpClientRequest, "tls" | "offersHttp2" | "onResourceWait">,
   waitMax: Millis,
   cancel: Cancel,
-): Promise<ByteStream> {
+): Promise<SecureStream> {
   if (cancel.aborted) throw cancel.reason;
   const { url, proxy } = route;
   const connecting = dependencies.connect(route.to, { timeout: dialTimeout, waitMax, cancel, onResourceWait });
@@ -88,7 +88,13 @@ export async function connectAlongRoute(
     else if (proxy !== undefined && url.secure) await requestTunnel(stream, url, proxy);
     if (!url.secure) return stream;
     const { skipVerify, ...options } = tls ?? {};
-    return await dependencies.tls.wrap(stream, "client", { serverName: url.host, ...options, verifyPeer: skipVerify !== true });
+    const alpn = offersHttp2 === true ? { protocols: ["h2", "http/1.1"] } : {};
+    return await dependencies.tls.wrap(stream, "client", {
+      serverName: url.host,
+      ...options,
+      ...alpn,
+      verifyPeer: skipVerify !== true,
+    });
   } catch (error) {
     stream.abort(error instanceof Error ? error : new Error(messageOf(error)));
     throw error;

@@ -2,6 +2,8 @@
  * Checks that open their own connection (TLS, HTTP/2 ping, gRPC health), and UDP checks. Each
  * function returns a result with Consul's output text, and never rejects.
  */
+
+import { Http2Connection, type Http2Response } from "../../codec/http2-client.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { AgentError, messageOf } from "../../errors/errors.ts";
 import type { CheckOutcome, RunLimits } from "../../plugin/check-types.ts";
@@ -9,7 +11,6 @@ import type { ByteStream } from "../../ports/streams.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
 import type { Millis } from "../../types/ids.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../../values/bytes.ts";
-import { Http2Connection, type Http2Response } from "./http2.ts";
 import { failureOutcome, parseDialAddress, type RunDependencies, unsupportedOutcome } from "./runs.ts";
 
 /** Connects and completes a TLS handshake. */
@@ -40,15 +41,20 @@ export async function runHttp2Ping(
   }
 }
 
-/** Uses the gRPC health protocol (grpc.health.v1). "host:port/service" checks one service. */
+/**
+ * Uses the gRPC health protocol (grpc.health.v1). "host:port/service" checks one service.
+ * "unix:FILE" is a socket in the working directory, because a slash would begin the service.
+ */
 export async function runGrpc(ports: RunDependencies, definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome> {
   const { grpc: target, grpcUseTls: secure } = definition;
   const slash = target.indexOf("/");
-  const address = slash < 0 ? target : target.slice(0, slash);
+  const server = slash < 0 ? target : target.slice(0, slash);
+  const socketPath = /^unix:(.+)$/.exec(server)?.[1];
+  const address = socketPath === undefined ? server : "localhost";
   const service = slash < 0 ? "" : target.slice(slash + 1);
   const critical = (output: string): CheckOutcome => ({ status: "critical", output, certain: false });
   try {
-    const response = await connected(ports, { address, secure, protocol: "h2" }, definition, limits, (stream) =>
+    const response = await connected(ports, { address, socketPath, secure, protocol: "h2" }, definition, limits, (stream) =>
       new Http2Connection(stream).request(grpcHeaders(address, secure), healthRequest(service)),
     );
     const failure = grpcFailure(response);
@@ -156,6 +162,8 @@ function rpcError(code: string, description: string): string {
 interface Target {
   /** "host:port" */
   readonly address: string;
+  /** A Unix socket to connect to. `address` is then only the name of the server. */
+  readonly socketPath?: string | undefined;
   readonly secure: boolean;
   /** The application protocol to offer in the TLS handshake (ALPN). */
   readonly protocol?: string;
@@ -164,7 +172,7 @@ interface Target {
 /** Opens a connection, uses it, and closes it, all within the time limit of the check. */
 async function connected<Result>(
   ports: RunDependencies,
-  { address, secure, protocol }: Target,
+  { address, socketPath, secure, protocol }: Target,
   { tlsServerName, tlsSkipVerify }: CheckDefinition,
   limits: RunLimits,
   use: (stream: ByteStream) => Promise<Result>,
@@ -172,7 +180,7 @@ async function connected<Result>(
   const { clock, streams, tls } = ports;
   if (streams === undefined || (secure && tls === undefined))
     throw new AgentError("not-supported", { message: "this runtime lacks the TCP or TLS support that the check needs" });
-  const to = await parseDialAddress(address, "tcp", streams);
+  const to = socketPath === undefined ? await parseDialAddress(address, "tcp", streams) : { host: address, path: socketPath };
   const cancelSource = new CancelSource();
   const timeoutError = new AgentError("timeout", { message: "context deadline exceeded" });
   const timer = clock.after(limits.timeout, () => cancelSource.abort(timeoutError));
@@ -181,7 +189,9 @@ async function connected<Result>(
   if (limits.cancel.aborted) onCancel();
   let stream: ByteStream | undefined;
   try {
-    stream = await streams.connect(to, { timeout: limits.timeout, cancel: cancelSource, onResourceWait: limits.onResourceWait });
+    const connectOptions = { timeout: limits.timeout, cancel: cancelSource, onResourceWait: limits.onResourceWait };
+    stream = await ("path" in to ? streams.connectUnix?.(to.path, connectOptions) : streams.connect(to, connectOptions));
+    if (stream === undefined) throw new AgentError("not-supported", { message: "this runtime has no Unix sockets" });
     if (cancelSource.aborted) throw cancelSource.reason;
     cancelSource.addEventListener("abort", () => stream?.abort(cancelSource.reason as Error));
     if (secure && tls !== undefined) {

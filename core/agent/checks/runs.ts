@@ -54,6 +54,7 @@ export async function runHttp(ports: RunDependencies, definition: CheckDefinitio
         ...(definition.tlsServerName === "" ? {} : { serverName: definition.tlsServerName }),
       },
       redirectsMax: definition.disableRedirects ? 0 : redirectsMax,
+      offersHttp2: true,
       closeAfter: true,
       cancel: limits.cancel,
       onResourceWait: limits.onResourceWait,

@@ -1,4 +1,4 @@
-import { Http2Connection } from "../../../../core/agent/checks/http2.ts";
+import { Http2Connection } from "../../../../core/codec/http2-client.ts";
 import type { ByteStream } from "../../../../core/ports/streams.ts";
 import { emptyBytes } from "../../../../core/values/bytes.ts";
 import { countCopiedBytes, sourceInPieces } from "../../../support/copies.ts";
