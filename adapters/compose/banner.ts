@@ -26,6 +26,7 @@ export function banner(config: AgentConfig, nodeId: string): string {
       `Gossip: ${config.encrypt !== ""}, TLS-Outgoing: ${config.tls.verifyOutgoing}, TLS-Incoming: ${config.tls.rpc.verifyIncoming}, ` +
         `Auto-Encrypt-TLS: ${config.autoEncrypt.tls || config.autoEncrypt.allowTls}`,
     ],
+    ["ACL Enabled", `${config.acl.isEnabled}`],
   ];
   if (config.atlasInfrastructure !== "")
     lines.push(["Atlas", `(Infrastructure: '${config.atlasInfrastructure}' Join: ${config.atlasJoin})`]);

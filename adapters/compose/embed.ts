@@ -322,6 +322,10 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
   });
 
   let fatal: AgentError | undefined;
+  let onJoined = (): void => {};
+  const joined = new Promise<void>((resolve) => {
+    onJoined = resolve;
+  });
   const clients = new EmbeddedClients();
   const agent = await openAgent({
     runtime,
@@ -329,6 +333,7 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
     plugins: [...prepared.plugins, clients],
     createServer,
     network: listen === "none" ? undefined : preset.network,
+    onJoined,
     onEnd: (code, failure = "its log can no longer be written") => {
       if (code !== 0) fatal = new AgentError("storage-failed", { message: `The agent stopped: ${failure}` });
       void agent.stop();
@@ -336,7 +341,7 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
   });
   await agent.start();
   try {
-    await settle(agent, others, runtime.clock);
+    await settle(agent, others, joined, runtime.clock);
     // A plugin's `start` may need the other servers, which the program has yet to create.
     await prepared.waitForStart(others === "expected" ? "required" : "all");
   } catch (error) {
@@ -487,12 +492,16 @@ async function configure(
 
 function othersOf(config: AgentConfig): Others {
   if (config.server && config.bootstrapExpect > 1) return "expected";
-  const joins = config.retryJoin.length + config.startJoin.length > 0;
+  const joins = config.retryJoin.length > 0;
   return config.server && (config.bootstrap || !joins) ? "none" : "joined";
 }
 
-async function settle(agent: Agent, others: Others, clock: Clock): Promise<void> {
-  if (others === "joined") await readyWithOthers(agent, clock);
+async function settle(agent: Agent, others: Others, joined: Promise<void>, clock: Clock): Promise<void> {
+  if (others === "joined") {
+    // A try before the join would fail, and cost a whole pause.
+    await withTimeout(clock, othersPause, joined).catch(() => undefined);
+    await readyWithOthers(agent, clock);
+  }
   if (others !== "none") return;
   await agent.ready().catch((error: unknown) => {
     // A server that cannot write to its disk answers stale reads until it can.

@@ -301,7 +301,7 @@ export class Agent implements AgentApi {
       this.#metrics.start();
       await this.#plugins.start();
       if (!this.#config.snapshotCopy) this.#startSyncing();
-      await this.#joins.start();
+      this.#joins.start();
       if (this.#config.autoReloadConfig) this.#followFiles();
     } catch (error) {
       await this.stop();

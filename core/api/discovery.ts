@@ -2,7 +2,7 @@
 import type { Cancel } from "../types/cancel.ts";
 import type { EpochMillis } from "../types/ids.ts";
 
-/** One entry of `retry_join` or `start_join` that names a provider. */
+/** One entry of `retry_join` that names a provider. */
 export interface AutoJoinSource {
   /** Resolves with at least one address, or rejects, within a bounded time. */
   find(cancel: Cancel): Promise<readonly string[]>;

@@ -319,12 +319,11 @@ function joining(values: Values, options: AtlasOptions) {
   return {
     atlasInfrastructure: values.text("atlas_infrastructure"),
     atlasJoin: values.flag("atlas_join"),
-    startJoin: joinEntries(values, "start_join"),
-    retryJoin: [...joinEntries(values, "retry_join"), ...atlasJoinEntries(values, options)],
+    // Since Consul 1.15, `start_join` and `start_join_wan` are aliases.
+    retryJoin: [...joinEntries(values, "retry_join"), ...joinEntries(values, "start_join"), ...atlasJoinEntries(values, options)],
     retryInterval: values.millis("retry_interval"),
     retryMax: values.number("retry_max"),
-    startJoinWan: joinEntries(values, "start_join_wan"),
-    retryJoinWan: joinEntries(values, "retry_join_wan"),
+    retryJoinWan: [...joinEntries(values, "retry_join_wan"), ...joinEntries(values, "start_join_wan")],
     retryIntervalWan: values.millis("retry_interval_wan"),
     retryMaxWan: values.number("retry_max_wan"),
     reconnectTimeoutLan: values.millis("reconnect_timeout"),

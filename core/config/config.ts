@@ -210,13 +210,8 @@ export interface AgentConfig {
   readonly skipLeaveOnInterrupt: boolean;
 
   /**
-   * Addresses of other agents' LAN gossip, as "host" or "host:port". The agent tries them once when
-   * it starts, and fails to start when none can be joined.
-   */
-  readonly startJoin: readonly string[];
-  /**
-   * Like `startJoin`, but tried again every `retryInterval`, at most `retryMax` times. A `retryMax`
-   * of 0 means no limit.
+   * Addresses of other agents' LAN gossip, as "host" or "host:port", from `retry_join` and
+   * `start_join`. The agent tries them every `retryInterval` until one answers.
    */
   readonly retryJoin: readonly string[];
   /** For the banner. With `atlasJoin`, the last entry of `retryJoin` is the rendezvous server. */
@@ -227,8 +222,6 @@ export interface AgentConfig {
   readonly retryInterval: Millis;
   /** How often `retryJoin` is retried before the agent exits. The default, 0, means no limit. */
   readonly retryMax: number;
-  /** The same four settings for servers of other datacenters. */
-  readonly startJoinWan: readonly string[];
   /** Like `retryJoin`, for servers of other datacenters. */
   readonly retryJoinWan: readonly string[];
   /** The delay between attempts to join `retryJoinWan`. Default: 30 s. */

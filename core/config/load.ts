@@ -10,7 +10,7 @@
  *   addresses/   go-sockaddr templates, and the choice of an address
  *
  * Sources are merged in that order: lists are concatenated, maps are merged by key, and of single
- * values the last one wins. The order and the error texts are those of Consul 1.8. The scripts in
+ * values the last one wins. The order and the error texts are Consul's. The scripts in
  * tests/cases/config test all this; their expected results were recorded from Consul itself.
  */
 
@@ -104,10 +104,12 @@ export const emptySources: ConfigSources = {
 /** `validate` redeems no join code. This stands in for the address that the code would bring. */
 const unredeemed: Settings = new Map([["bind_addr", "127.0.0.1"]]);
 
+type Format = "hcl" | "json";
+
 interface Source {
   readonly name: string;
   readonly content: Bytes | string;
-  readonly format: "hcl" | "json";
+  readonly format: Format;
 }
 
 /**
@@ -146,7 +148,7 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
     fixedSettings,
   ]);
   warnEnterprise(given, warnings);
-  const config = buildConfig(merged, {
+  const built = buildConfig(merged, {
     host,
     devMode: sources.devMode,
     validateOnly: sources.validateOnly ?? false,
@@ -155,6 +157,7 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
     plugins: [...plugins, ...(sources.plugins ?? []).map(pluginOfFlag)],
     warnings,
   });
+  const config = convertSingleExpectedServer(built, warnings);
   // A join code brings a data directory.
   const { validateOnly = false, inMemory = validateOnly && Boolean(given.get("join_code")) } = sources;
   await validateConfig(config, { settings: merged, host, warnings, validateOnly, inMemory });
@@ -162,8 +165,15 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
   warnAboutRatesWithoutMode(config, given, warnings);
   // A replica may share its configuration with the voters, and waits for them in any case.
   if (config.readReplica) return { ...config, bootstrapExpect: 0, warnings };
-  // Consul treats `bootstrap_expect = 1` as `bootstrap = true`.
-  return config.bootstrapExpect === 1 ? { ...config, bootstrap: true, bootstrapExpect: 0, warnings } : { ...config, warnings };
+  return { ...config, warnings };
+}
+
+/** Consul converts this before it validates, so `-dev -bootstrap-expect=1` is valid. */
+function convertSingleExpectedServer(config: AgentConfig, warnings: string[]): AgentConfig {
+  if (config.bootstrapExpect !== 1) return config;
+
+  warnings.push("BootstrapExpect is set to 1; this is the same as Bootstrap mode.");
+  return { ...config, bootstrap: true, bootstrapExpect: 0 };
 }
 
 /**
@@ -196,11 +206,9 @@ async function readSources(sources: ConfigSources, host: ConfigHost) {
   const files: Source[] = [];
   const skipped: string[] = [];
   for (const path of sources.files) {
-    for (const file of await configFilesAt(path, host)) {
-      const format = sources.format === "" ? formatOf(file) : (sources.format as "hcl" | "json");
-      if (format === undefined) skipped.push(file);
-      else files.push({ name: file, format, content: await read(file, host) });
-    }
+    const found = await configFilesAt(path, host, sources.format === "" ? undefined : (sources.format as Format));
+    for (const { name, format } of found.files) files.push({ name, format, content: await read(name, host) });
+    skipped.push(...found.skipped);
   }
   return { files, skipped };
 }
@@ -217,25 +225,46 @@ function warnAboutRatesWithoutMode({ limits }: AgentConfig, given: Settings, war
 function warningsAbout(skipped: readonly string[], given: Settings, host: ConfigHost): readonly string[] {
   const bare = (path: unknown): string => (host.withSlashes?.(String(path)) ?? String(path)).replace(/^\.\/+|(?<=\/)\/+/g, "");
   const used = [...given].filter(([key]) => /\b(ca|cert|key)_file$/.test(key)).map(([, path]) => bare(path));
-  return skipped
-    .filter((file) => !used.includes(bare(file)))
-    .map((file) => `skipping file ${file}, extension must be .hcl or .json, or config format must be set`);
+  return skipped.filter((file) => !used.includes(bare(file))).map(skippedFileWarning);
+}
+
+export function skippedFileWarning(file: string): string {
+  return `skipping file ${file}, extension must be .hcl or .json, or config format must be set`;
+}
+
+interface ConfigFiles {
+  readonly files: readonly Pick<Source, "name" | "format">[];
+  /** The files of a directory whose format is unknown. */
+  readonly skipped: readonly string[];
 }
 
 /**
- * Returns the path itself, or the files of that directory sorted by name. Does not descend into
- * subdirectories.
+ * Returns the file at `path`, or the files of that directory sorted by name. Does not descend into
+ * subdirectories. Rejects if `path` itself is a file of an unknown format, because an agent that
+ * skipped it might run without its ACLs or TLS.
  */
-export async function configFilesAt(path: string, host: ConfigHost): Promise<readonly string[]> {
+export async function configFilesAt(path: string, host: ConfigHost, givenFormat?: Format): Promise<ConfigFiles> {
   const stat = await host.stat(path);
   if (stat === undefined) throw refuse(`config: Open failed on ${path}. open ${path}: no such file or directory`);
-  if (stat.kind !== "directory") return [path];
-  const files: string[] = [];
-  for (const name of await host.readDirectory(path)) {
-    const inside = `${path.replace(/\/+$/, "")}/${name}`;
-    if ((await host.stat(inside))?.kind !== "directory") files.push(inside);
+
+  if (stat.kind !== "directory") {
+    const format = givenFormat ?? formatOf(path);
+    if (format === undefined)
+      throw refuse(`file ${path} has unknown extension; must be .hcl or .json, or config format must be set`);
+    return { files: [{ name: path, format }], skipped: [] };
   }
-  return files;
+
+  const files: Pick<Source, "name" | "format">[] = [];
+  const skipped: string[] = [];
+  for (const entry of await host.readDirectory(path)) {
+    const name = `${path.replace(/\/+$/, "")}/${entry}`;
+    if ((await host.stat(name))?.kind === "directory") continue;
+
+    const format = givenFormat ?? formatOf(name);
+    if (format === undefined) skipped.push(name);
+    else files.push({ name, format });
+  }
+  return { files, skipped };
 }
 
 async function read(path: string, host: ConfigHost): Promise<Bytes> {
@@ -246,7 +275,7 @@ async function read(path: string, host: ConfigHost): Promise<Bytes> {
   }
 }
 
-function formatOf(path: string): "hcl" | "json" | undefined {
+function formatOf(path: string): Format | undefined {
   if (path.endsWith(".hcl")) return "hcl";
   return path.endsWith(".json") ? "json" : undefined;
 }
@@ -332,7 +361,7 @@ function parseSource(source: Source): HclObject {
  * Invalid UTF-8 is an error in HCL, which names its position. In JSON each invalid sequence becomes
  * U+FFFD.
  */
-function decodeUtf8(content: Bytes, format: "hcl" | "json"): string {
+function decodeUtf8(content: Bytes, format: Format): string {
   const strict = strictText(content)?.replace(/^\ufeff/, "");
   if (strict !== undefined) return strict;
   const lenient = fileText(content);

@@ -16,8 +16,8 @@ export function requireWritable({ snapshotCopy }: Pick<AgentConfig, "snapshotCop
 /** Throws `config-invalid` if a copy has settings that it cannot follow. */
 export function validateSnapshotCopyConfig(config: AgentConfig): void {
   if (!config.snapshotCopy) return;
-  const { retryJoin, startJoin, retryJoinWan, startJoinWan, services, checks } = config;
-  const lists = [retryJoin, startJoin, retryJoinWan, startJoinWan, services, checks];
+  const { retryJoin, retryJoinWan, services, checks } = config;
+  const lists = [retryJoin, retryJoinWan, services, checks];
   if (config.bootstrapExpect === 0 && lists.every(({ length }) => length === 0)) return;
   const message =
     "A snapshot_copy stands alone and is read-only. Remove bootstrap_expect, addresses to join, services and checks";

@@ -13,7 +13,7 @@ import { fromBase64 } from "../values/bytes.ts";
 import { isPrimaryDatacenter } from "./acl.ts";
 import { formatListen } from "./addresses/addresses.ts";
 import type { AgentConfig, ListenAddress } from "./config.ts";
-import { validateForCatalog, validateSidecar, validateTaggedAddresses } from "./definitions/validate.ts";
+import { validateServiceFields, validateSidecar, validateTaggedAddresses } from "./definitions/validate.ts";
 import { isAnyAddress } from "./network.ts";
 import type { Settings } from "./schema/decode.ts";
 import { validateSnapshotCopyConfig } from "./snapshot-copy.ts";
@@ -34,6 +34,7 @@ export async function validateConfig(config: AgentConfig, options: ValidateOptio
     /^[a-z0-9_-]+$/.test(config.datacenter),
     `datacenter cannot be ${goQuote(config.datacenter)}. Please use only [a-z0-9-_]`,
   );
+  warnAboutDatacenterName(config.datacenter, warnings);
   refuseUnless(config.dataDir !== undefined || config.devMode || options.inMemory, "data_dir cannot be empty");
   checkUi(config, settings);
   if (config.dataDir !== undefined) {
@@ -86,10 +87,12 @@ export async function validateConfig(config: AgentConfig, options: ValidateOptio
 function checkServices({ services }: AgentConfig, warnings: string[]): void {
   for (const service of services) {
     const name = goQuote(service.name);
-    const error = validateForCatalog(service) ?? validateTaggedAddresses(service);
+    const error = validateServiceFields(service) ?? validateTaggedAddresses(service);
     refuseUnless(error === undefined, `service ${name}: ${error}`);
 
-    // Consul starts with such a file, and the service itself works.
+    // Consul starts with such files, so one of them must not take out the node's other services.
+    if (isAnyAddress(service.address))
+      warnings.push(`The servers will refuse service ${name}: Invalid service address. Remove "address" to use the node's`);
     const sidecarError = validateSidecar(service);
     if (sidecarError !== undefined) warnings.push(`The servers will refuse the sidecar of service ${name}: ${sidecarError}`);
   }
@@ -193,10 +196,10 @@ function checkBootstrap(config: AgentConfig, warnings: string[]): void {
   refuseUnless(expect >= 0, `bootstrap_expect cannot be ${expect}. Must be greater than or equal to zero`);
   refuseUnless(expect <= 0 || config.server, "'bootstrap_expect > 0' requires 'server = true'");
   refuseUnless(expect <= 0 || !config.devMode, "'bootstrap_expect > 0' not allowed in dev mode");
-  refuseUnless(expect <= 1 || !config.bootstrap, "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive");
+  refuseUnless(expect <= 0 || !config.bootstrap, "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive");
   refuseUnless(!config.readReplica || config.server, "'read_replica = true' requires 'server = true'");
   refuseUnless(
-    !config.readReplica || !(config.bootstrap || expect === 1 || config.devMode),
+    !config.readReplica || !(config.bootstrap || config.devMode),
     "A read replica has no vote, so it cannot bootstrap a cluster. Start it without bootstrap, bootstrap_expect = 1 and -dev",
   );
   if (config.readReplica) return;
@@ -208,8 +211,7 @@ function checkBootstrap(config: AgentConfig, warnings: string[]): void {
       `bootstrap_expect is even number: A cluster with an even number of servers does not achieve optimum fault tolerance. ${deploymentTable}`,
     );
   if (expect > 1) warnings.push(`bootstrap_expect > 0: expecting ${expect} servers`);
-  if (expect === 1) warnings.push("BootstrapExpect is set to 1; this is the same as Bootstrap mode.");
-  if (config.bootstrap || expect === 1) warnings.push("bootstrap = true: do not enable unless necessary");
+  if (config.bootstrap) warnings.push("bootstrap = true: do not enable unless necessary");
 }
 
 /** File descriptors that the agent needs in addition to one client's connections. */
@@ -309,6 +311,16 @@ function warnAboutName(what: string, name: string, warnings: string[]): void {
       `${what} name ${goQuote(name)} will not be discoverable via DNS due to it being too long. Valid lengths are between 1 and 63 bytes.`,
     );
   }
+}
+
+/** The name becomes a label of `server.DATACENTER.consul` in the servers' certificates. */
+function warnAboutDatacenterName(name: string, warnings: string[]): void {
+  const isDnsLabel = name.length <= dnsNameBytesMax && !/_|^-|-$/.test(name);
+  if (isDnsLabel) return;
+
+  warnings.push(
+    `datacenter ${goQuote(name)} is not a valid DNS label, so an external CA may refuse to issue certificates for its servers`,
+  );
 }
 
 /** Warns because anyone who can reach the HTTP port could run commands. */

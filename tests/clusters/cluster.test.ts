@@ -171,14 +171,17 @@ describe("three servers with -bootstrap-expect=3", () => {
     );
   });
 
-  it("-join fails for an agent of another datacenter or with a member's node ID", async () => {
+  it("an agent of another datacenter, or with a member's node ID, logs why -join fails", async () => {
     const [first] = servers as [Server];
     const { Config } = (await first.agent.json("/v1/agent/self")) as { Config: { NodeID: string } };
     const [ports] = (await portsFor(1)) as [Ports];
-    const joining = (name: string, flag: string): Promise<RunningAgent> =>
-      group.run({ name, ports, extra: ["-bootstrap", `-join=127.0.0.1:${first.ports.serfLan}`, flag] });
-    await assert.rejects(joining("far", "-datacenter=dc2"), /part of wrong datacenter 'dc/);
-    await assert.rejects(joining("twin", `-node-id=${Config.NodeID}`), /conflicting node ID/);
+    for (const [name, flag, reason] of [
+      ["far", "-datacenter=dc2", /will retry[\s\S]*part of wrong datacenter 'dc/],
+      ["twin", `-node-id=${Config.NodeID}`, /will retry[\s\S]*conflicting node ID/],
+    ] as const) {
+      const agent = await group.run({ name, ports, extra: ["-bootstrap", `-join=127.0.0.1:${first.ports.serfLan}`, flag] });
+      await agent.said(reason).finally(() => agent.stop());
+    }
   });
 
   it("the leader does not add a server whose data belongs to another cluster as a Raft peer", async () => {

@@ -77,6 +77,7 @@ describe("two datacenters", () => {
     const second = await start(a2, "-server", `-join=${a1.address}`);
     servers = { a1: first, a2: second, b1: other };
     client = await start(a3, `-join=${a1.address}`);
+    for (const agent of [second, client]) await agent.said(/Join cluster completed/);
   });
   after(async () => {
     for (const agent of [client, servers?.a1, servers?.a2, servers?.b1]) await agent?.stop();
@@ -148,17 +149,15 @@ describe("two datacenters", () => {
 });
 
 describe("-join-wan", () => {
-  it("-join-wan joins the WAN pool at startup, and fails the startup if the address is unreachable", async () => {
-    const first = await start({ ...a1, name: "c1", address: `${network}.5` }, "-server", "-bootstrap");
+  it("-join-wan joins the WAN pool when a server that was down at startup comes up", async () => {
     const second = await start({ ...b1, name: "c2", address: `${network}.6` }, "-server", "-bootstrap", `-join-wan=${network}.5`);
+    let first: RunningAgent | undefined;
     try {
+      await second.said(/Join cluster failed, will retry: cluster=WAN/);
+      first = await start({ ...a1, name: "c1", address: `${network}.5` }, "-server", "-bootstrap");
       await shows(second, ["members", "-wan"], /^c1\.dc1 .*alive/m);
-      await assert.rejects(
-        start({ ...b1, name: "c3", address: `${network}.7` }, "-server", "-bootstrap", `-join-wan=${network}.8`),
-        /\(WAN\) couldn't join[\s\S]*Failed to join 127\.\d+\.63\.8/,
-      );
     } finally {
-      await first.stop();
+      await first?.stop();
       await second.stop();
     }
   });

@@ -48,6 +48,30 @@ describe("a registration that the servers would refuse", () => {
     await assert.rejects(createAgent({ listen: "none", config: { service } }), /reserved for internal use/);
   });
 
+  it("only a mesh gateway may have the metadata consul-wan-federation, in a file, over HTTP and in the catalog", async () => {
+    const meta = { "consul-wan-federation": "1" };
+    const service = { name: "from-file", kind: "mesh-gateway", port: 443, meta };
+    await using agent = await createAgent({ listen: "none", config: { service } });
+    assert.equal((await register(agent, { ...service, name: "from-http" })).status, 200);
+    assert.deepEqual((await list(agent, "catalog/service/from-http"))[0].ServiceMeta, meta);
+    assert.match((await register(agent, { name: "web", meta })).text, /reserved for internal use/);
+  });
+
+  it("an agent with a service at 0.0.0.0 in its configuration starts, and syncs its other services", async () => {
+    const services = [{ name: "bad", address: "0.0.0.0" }, { name: "good" }];
+    await using agent = await createAgent({ listen: "none", config: { services } });
+    const names = await waitFor(
+      () => list(agent, "catalog/services"),
+      (found) => "good" in found,
+    );
+    assert.ok(!("bad" in names));
+  });
+
+  it("GET /v1/catalog/gateway-services/ returns an empty list for an unknown gateway", async () => {
+    await using agent = await createAgent({ listen: "none" });
+    assert.deepEqual(await list(agent, "catalog/gateway-services/none"), []);
+  });
+
   it("a registration whose checks repeat a long name is refused before its permissions are looked up", async () => {
     await using agent = await createAgent({ listen: "none", config: aclConfig });
     const name = "n".repeat(2000);

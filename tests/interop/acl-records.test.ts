@@ -57,6 +57,7 @@ describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () =>
         `-data-dir=${temporaryFolder()}`,
         `-join=127.0.0.1:${server().ports.serfLan}`,
       ]);
+      await client.said(/\(LAN\) joined/);
       const call = apiOf(client);
       await checkEveryRecord(call, "mixed");
       await call("PUT policy", { Name: "agent", Rules: 'agent "client" { policy = "read" }' });

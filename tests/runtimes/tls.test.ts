@@ -255,6 +255,10 @@ describe("an agent that calls a server", () => {
         datacenter: "dc2",
         start_join_wan: [formatAddress(at(near, "serf_wan"))],
       });
+      await waitFor(
+        async () => far.cluster.members("wan"),
+        ({ length }) => length === 2,
+      );
       assert.equal(await (await far.fetch("/v1/kv/a?dc=dc1", { method: "PUT", body: "far" })).json(), true);
       assert.equal(await (await near.fetch("/v1/kv/a?raw")).text(), "far");
     },

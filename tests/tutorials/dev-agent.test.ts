@@ -25,6 +25,7 @@ describe("consul agent -dev", () => {
       /^==> Starting Consul agent\.\.\.\n {11}Version: '1\.21\.4'\n {11}Node ID: '[0-9a-f-]{36}'\n {9}Node name: 'armon'\n {8}Datacenter: 'dc1' \(Segment: '<all>'\)\n {12}Server: true \(Bootstrap: false\)\n/m,
     );
     assert.ok(agent.output.includes(`Client Addr: [127.0.0.1] (HTTP: ${http}, HTTPS: -1, gRPC: -1, DNS: ${dns})`), agent.output);
+    assert.ok(agent.output.includes("ACL Enabled: false"));
     assert.ok(agent.output.includes(`Cluster Addr: 127.0.0.1 (LAN: ${serfLan}, WAN: ${serfWan})`));
     assert.match(agent.output, new RegExp(`\\n {9}Proconsul: '[\\w.-]+'\\n {12}Web UI: http://127.0.0.1:${http}/ui/\\n`));
     assert.match(

@@ -168,16 +168,16 @@ async function addMember(context: ClusterContext, name: string, role: object): P
   const { config = {}, plugins = [], log } = options;
   const others = () => [...running].map(addressOf).filter((other) => other !== address && !network.isCutOff(other));
   const overrides = [...network.overridesFor(machine), ...memoryDisk()];
-  const start = (join: object): Promise<AgentHandle> =>
+  const start = (): Promise<AgentHandle> =>
     createEmbeddedAgent(
       { ...preset, overrides, settings },
       {
-        config: { ...config, ...role, ...join, node_name: name, bind_addr: address },
+        config: { ...config, ...role, retry_join: others(), node_name: name, bind_addr: address },
         plugins,
         ...(log === undefined ? {} : { log: (line) => log(`${name} ${line}`) }),
       },
     );
-  let agent = await start({ start_join: others() });
+  let agent = await start();
   let restarting: Promise<void> | undefined;
   // An agent cannot be stopped while it starts, so wait for the restart, or it would keep running.
   const afterRestart = (act: () => Promise<void>) => (): Promise<void> => (restarting ? restarting.then(act, act) : act());
@@ -195,8 +195,7 @@ async function addMember(context: ClusterContext, name: string, role: object): P
       throw new AgentError("bad-request", { message: `${name} cannot restart, because its cluster has stopped` });
     await kill();
     network.restart(machine);
-    // `start_join` would fail the start behind a partition.
-    agent = await start({ retry_join: others() });
+    agent = await start();
     running.add(Object.assign(copyFields(member, agent), own));
   };
   const own = {

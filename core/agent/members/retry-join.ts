@@ -1,6 +1,6 @@
 /**
- * Joins the members whose addresses the configuration lists: `start_join` once, before the agent
- * counts as started, and `retry_join` until an address answers. Both exist for either pool.
+ * Joins the members whose addresses the configuration lists, in either pool. The agent runs
+ * meanwhile, and tries until an address answers.
  *
  *   trying ──an address answers──► looking on ──all have answered, and others are known──► joined
  *     ▲ └──none──► waiting ──┐       ▲ └──► waiting ──┐                    no live server │  ▲
@@ -99,18 +99,6 @@ export class RetryJoin {
     void this.#try(); // reports to the log
   }
 
-  /** `joined` members have answered at the addresses. Looks for the others, if there are more. */
-  keepJoining(joined: number): void {
-    const { addresses, clock, onJoined } = this.#options;
-    this.#hasJoined = true;
-    this.#timer?.cancel();
-    onJoined();
-    this.#startedAt = clock.monotonic();
-    // The members of one provider say nothing about the other entries.
-    if (!hasSeveralWays(addresses) && joined >= addresses.length) this.#silent = [];
-    this.#lookAgain();
-  }
-
   stop(): void {
     this.#stopped = true;
     this.#timer?.cancel();
@@ -149,13 +137,25 @@ export class RetryJoin {
       const cluster = pool.toUpperCase();
       if (!announced) logger.log("info", `(${cluster}) joined`, { number_of_nodes: joined });
       logger.log("info", "Join cluster completed. Synced with initial agents", { cluster, num_agents: joined });
-      this.keepJoining(joined);
+      this.#keepJoining(joined);
     } catch (error) {
       if (this.#stopped || this.#hasJoined) return;
       if (announced) this.#isAnnouncing = false;
       if (announced && !this.#mayRetry(messageOf(error))) this.stop();
       else this.#tryAfter(Math.min(this.#pause(), this.#untilAttempt()));
     }
+  }
+
+  /** `joined` members have answered at the addresses. Looks for the others, if there are more. */
+  #keepJoining(joined: number): void {
+    const { addresses, clock, onJoined } = this.#options;
+    this.#hasJoined = true;
+    this.#timer?.cancel();
+    onJoined();
+    this.#startedAt = clock.monotonic();
+    // The members of one provider say nothing about the other entries.
+    if (!hasSeveralWays(addresses) && joined >= addresses.length) this.#silent = [];
+    this.#lookAgain();
   }
 
   #tryAfter(delay: Millis): void {
@@ -259,7 +259,7 @@ export interface ConfiguredJoinsOptions extends AddressDiscoveryOptions {
 export class ConfiguredJoins {
   readonly discoveries: AddressDiscovery;
   readonly #options: ConfiguredJoinsOptions;
-  readonly #joins: Readonly<Record<PoolKind, RetryJoin[]>> = { lan: [], wan: [] };
+  readonly #joins: Readonly<Record<PoolKind, RetryJoin>>;
   /**
    * True if the agent has reached its servers while the current join errors lasted. If it loses the
    * servers later, those errors are not the cause.
@@ -269,49 +269,43 @@ export class ConfiguredJoins {
   constructor(options: ConfiguredJoinsOptions) {
     this.#options = options;
     this.discoveries = new AddressDiscovery(options);
+    this.#joins = { lan: this.#createJoin("lan"), wan: this.#createJoin("wan") };
   }
 
-  /** Rejects with `rejected` and Consul's text if no address of `start_join` answers. */
-  async start(): Promise<void> {
-    const { config } = this.#options;
-    const started = { lan: config.startJoin, wan: config.startJoinWan };
-    for (const pool of ["lan", "wan"] as const) {
-      if (started[pool].length === 0) continue;
-      const joined = await this.discoveries.join(started[pool], pool, "join");
-      this.#into(pool, started[pool]).keepJoining(joined);
-    }
-    if (config.startJoin.length + config.retryJoin.length === 0) this.#options.onJoined();
-    this.#into("lan", config.retryJoin).start();
+  start(): void {
+    const { config, onJoined } = this.#options;
+    if (config.retryJoin.length === 0) onJoined();
+    this.#joins.lan.start();
     // Only servers are in the WAN pool.
-    if (config.server) this.#into("wan", config.retryJoinWan).start();
+    if (config.server) this.#joins.wan.start();
   }
 
   stop(): void {
-    for (const join of [...this.#joins.lan, ...this.#joins.wan]) join.stop();
+    this.#joins.lan.stop();
+    this.#joins.wan.stop();
     this.discoveries.stop();
   }
 
   problems(): readonly Problem[] {
     const { config, cluster } = this.#options;
-    const errorsOf = (pool: PoolKind): readonly string[] => this.#joins[pool].flatMap((join) => join.currentErrors());
     const discovered = this.discoveries.latest.filter(({ pool }) => pool === "lan");
     const isOutage = config.server && cluster.leader() === "" && cluster.peers().length > 0;
-    const errors = errorsOf("lan");
+    const errors = this.#joins.lan.currentErrors();
 
     // This runs once a second, so `hasPeers`, which scans all members, is called only if needed.
     if (errors.length === 0) this.#hadPeersDespiteErrors = false;
     else this.#hadPeersDespiteErrors ||= hasPeers("lan", this.#options);
 
     const lan = lanJoinProblems({ errors, discovered, isOutage, hasPeers: this.#hadPeersDespiteErrors });
-    return [...lan, ...wanJoinProblems(errorsOf("wan"))];
+    return [...lan, ...wanJoinProblems(this.#joins.wan.currentErrors())];
   }
 
-  #into(pool: PoolKind, addresses: readonly string[]): RetryJoin {
+  #createJoin(pool: PoolKind): RetryJoin {
     const { config, onJoined } = this.#options;
-    const join = new RetryJoin({
+    return new RetryJoin({
       ...this.#options,
       pool,
-      addresses,
+      addresses: pool === "lan" ? config.retryJoin : config.retryJoinWan,
       interval: pool === "lan" ? config.retryInterval : config.retryIntervalWan,
       retriesMax: pool === "lan" ? config.retryMax : config.retryMaxWan,
       join: (known) => this.discoveries.join(known, pool, "join"),
@@ -320,8 +314,6 @@ export class ConfiguredJoins {
       wantsAll: config.server,
       onJoined: pool === "lan" ? onJoined : () => {},
     });
-    this.#joins[pool].push(join);
-    return join;
   }
 }
 
@@ -348,10 +340,7 @@ interface JoinOnceOptions {
   readonly join: (addresses: readonly string[]) => Promise<number>;
 }
 
-/**
- * Makes one attempt and logs it: for `start_join`, whose failure ends the start, and for `consul
- * join`. Rejects with `rejected` and memberlist's text.
- */
+/** Makes one attempt and logs it. Rejects with `rejected` and memberlist's text. */
 export async function joinOnce(addresses: readonly string[], options: JoinOnceOptions): Promise<number> {
   const cluster = options.pool.toUpperCase();
   options.logger.log("info", `(${cluster}) joining`, { [`${options.pool}_addresses`]: addresses });

@@ -4,7 +4,12 @@
  */
 import { validateServicePorts } from "../../catalog/model/ports.ts";
 import type { Weights } from "../../catalog/model/records.ts";
-import { validateLocality, validateMetadata, validateRepeatedNames } from "../../catalog/model/validate-service.ts";
+import {
+  validateLocality,
+  validateMetadata,
+  validateRepeatedNames,
+  validateServiceMetadata,
+} from "../../catalog/model/validate-service.ts";
 import { validateConnectNative, validateProxy } from "../../connect/proxy-rules.ts";
 import { ipFamilyOf } from "../../go/ip.ts";
 import { formatMultiError } from "../../go/text.ts";
@@ -19,9 +24,9 @@ export function validateServiceDefinition(service: ServiceDefinition): string | 
   if (isAnyAddress(service.address)) return "Invalid service address";
   const weights = service.weights === undefined ? undefined : validateWeights(service.weights);
   if (weights !== undefined) return `Invalid Weights: ${weights}`;
-  const meta = validateMetadata(service.meta);
+  const meta = validateServiceMetadata(service);
   if (meta !== undefined) return `Invalid Service Meta: ${meta}`;
-  const error = validateForCatalog(service);
+  const error = validateServiceFields(service);
   if (error !== undefined) return error;
   const sidecarMeta = validateMetadata(service.sidecar?.meta);
   if (sidecarMeta !== undefined) return `Invalid SidecarService: ${sidecarMeta}`;
@@ -37,8 +42,12 @@ export function validateServiceDefinition(service: ServiceDefinition): string | 
  * Says why the servers would refuse the service. An agent syncs in the background, so it must find
  * that out before it accepts a definition.
  */
-export function validateForCatalog(service: ServiceDefinition): string | undefined {
-  if (isAnyAddress(service.address)) return "Invalid service address";
+function validateForCatalog(service: ServiceDefinition): string | undefined {
+  return isAnyAddress(service.address) ? "Invalid service address" : validateServiceFields(service);
+}
+
+/** The rules of the catalog, except for the one about the service's address. */
+export function validateServiceFields(service: ServiceDefinition): string | undefined {
   const ports = validateServicePorts(service.port, service.ports);
   if (ports !== undefined) return ports;
   const names = validateRepeatedNames(service.checks.length, [service.id, service.name]);

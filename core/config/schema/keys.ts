@@ -303,7 +303,7 @@ const rows = [
   ["telemetry.circonus_check_instance_id", "string", "", "no", "unsupported"],
   ["telemetry.circonus_check_search_tag", "string", "", "no", "unsupported"],
   ["telemetry.circonus_check_tags", "string", "", "no", "unsupported"],
-  ["telemetry.circonus_submission_interval", "duration", none, "no", "unsupported"],
+  ["telemetry.circonus_submission_interval", "string", none, "no", "unsupported"],
   ["telemetry.circonus_submission_url", "string", "", "no", "unsupported"],
   ["telemetry.disable_hostname", "bool", false, "no", "built"],
   ["telemetry.dogstatsd_addr", "string", "", "no", "built"],

@@ -1,7 +1,7 @@
 /** `consul services`: registers services with the local agent, and removes them. */
 
 import type { ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
-import { configFilesAt, loadServicesFromFile } from "../../../core/config/load.ts";
+import { configFilesAt, loadServicesFromFile, skippedFileWarning } from "../../../core/config/load.ts";
 import { messageOf } from "../../../core/errors/errors.ts";
 import { parseIp, splitHostPort } from "../../../core/go/ip.ts";
 import { atoi } from "../../../core/go/numbers.ts";
@@ -177,16 +177,17 @@ for a service that was removed permanently. It needs service:write. It is not an
 export const commands = { register, deregister, dismiss };
 
 /**
- * Reads the given files, and all files in the given directories. Skips files with other extensions,
- * with a warning. Rejects with `CommandError` ("Error: failed to parse …").
+ * Reads the given files, and all files in the given directories. Skips a directory's files with
+ * other extensions, with a warning. Rejects with `CommandError` ("Error: failed to parse …").
  */
 async function readServiceFiles(context: CliContext, paths: readonly string[]): Promise<readonly ServiceDefinition[]> {
   const services: ServiceDefinition[] = [];
   try {
-    for (const path of paths)
-      for (const file of await configFilesAt(path, context.host))
-        if (/\.(json|hcl)$/.test(file)) services.push(...(await servicesOf(context, file)));
-        else printError(context, `skipping file ${file}, extension must be .hcl or .json, or config format must be set`);
+    for (const path of paths) {
+      const { files, skipped } = await configFilesAt(path, context.host);
+      for (const file of skipped) printError(context, skippedFileWarning(file));
+      for (const { name } of files) services.push(...(await servicesOf(context, name)));
+    }
   } catch (error) {
     throw new CommandError(`Error: ${messageOf(error)}`);
   }

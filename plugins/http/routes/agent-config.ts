@@ -137,11 +137,10 @@ function identity(agent: AgentApi): JsonObject {
     ReconnectTimeoutWAN: duration(config.reconnectTimeoutWan),
     RejoinAfterLeave: config.rejoinAfterLeave,
     RetryJoinIntervalLAN: duration(config.retryInterval),
-    // Consul 1.21 shows start_join here, too.
-    RetryJoinLAN: [...config.retryJoin, ...config.startJoin].map(redactAutoJoinEntry),
+    RetryJoinLAN: config.retryJoin.map(redactAutoJoinEntry),
     RetryJoinMaxAttemptsLAN: config.retryMax,
     RetryJoinIntervalWAN: duration(config.retryIntervalWan),
-    RetryJoinWAN: [...config.retryJoinWan, ...config.startJoinWan].map(redactAutoJoinEntry),
+    RetryJoinWAN: config.retryJoinWan.map(redactAutoJoinEntry),
     RetryJoinMaxAttemptsWAN: config.retryMaxWan,
     DataDir: config.dataDir ?? "",
     Datacenter: config.datacenter,

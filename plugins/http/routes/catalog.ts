@@ -157,7 +157,7 @@ function gatewayServices(context: ApiContext, request: HttpRequest, parameters: 
     parameters,
     ...catalogHealthServeOptions,
     render: (links, meta, pretty, consistency) =>
-      buildRenderedReply(200, jsonBody(links.length === 0 ? "null" : jsonArray(links, linkJson), pretty), meta, consistency),
+      buildRenderedReply(200, jsonBody(jsonArray(links, linkJson), pretty), meta, consistency),
     list: { write: linkJson },
   });
 }

@@ -111,12 +111,8 @@ export const catalogTopic: OperationGroup = {
       uses: [catalogHealthReadTrait],
       responses: {
         200: jsonResponse(
-          orNull(
-            list(
-              namedSchema("GatewayService", "A service behind a gateway.", schemaOfShape(gatewayServiceShape, raftIndexFields)),
-            ),
-          ),
-          "Null if there are none.",
+          list(namedSchema("GatewayService", "A service behind a gateway.", schemaOfShape(gatewayServiceShape, raftIndexFields))),
+          "The services of the gateway.",
         ),
       },
     },

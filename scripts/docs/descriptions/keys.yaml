@@ -122,11 +122,11 @@ Joining and leaving:
     agent also retries in between, without logging those attempts.
   retry_max: How many times `retry_join` is retried before the agent gives up and exits. 0 means no
     limit.
-  start_join: Agents to join at startup. The agent does not start if it can join none of them.
+  start_join: An older name of `retry_join`. Its addresses are added to that list.
   retry_join_wan: Servers of other datacenters to join, in the same way as `retry_join`.
   retry_interval_wan: The time between the attempts of `retry_join_wan`.
   retry_max_wan: How many times `retry_join_wan` is retried before the agent exits. 0 means no limit.
-  start_join_wan: Servers of other datacenters to join at startup.
+  start_join_wan: An older name of `retry_join_wan`. Its addresses are added to that list.
   join_code: A code from `consul invite`, which gives a new agent the addresses, keys and token of a
     cluster. It is also read from `CONSUL_JOIN_CODE`.
   atlas_join: Registers the agent at a rendezvous server, and joins the agents that are registered
@@ -404,11 +404,11 @@ Logs:
     errors during the start, and what plugins print with `console.log`. Errors in the command line,
     or in a configuration file that cannot be parsed, are printed as JSON only if you use the flag.
     The error for an argument or variable that is not UTF-8 remains plain text.
-  log_file: Also writes the log to files. The value is a directory, or a path from which the file
-    names are derived.
-  log_rotate_bytes: The size at which a new log file is started. 0 means no limit.
-  log_rotate_duration: The age at which a new log file is started. The default is 24 hours.
-  log_rotate_max_files: How many older log files are kept. 0 keeps all, and a negative number none.
+  log_file: Also appends the log to this file. A path that ends with a slash means `consul.log` in
+    that directory. Rotation renames the file, for example to `consul-TIMESTAMP.log`.
+  log_rotate_bytes: The size at which the log file is rotated. 0 means no limit.
+  log_rotate_duration: The time after which the log file is rotated. The default is 24 hours.
+  log_rotate_max_files: How many rotated log files are kept. 0 keeps all, and a negative number none.
   enable_syslog: Also sends the log to the machine's syslog daemon. It needs Linux.
   syslog_facility: The facility under which `enable_syslog` logs, such as `DAEMON` or `LOCAL0`.
 

@@ -138,10 +138,10 @@ describe("templates of addresses", () => {
       ),
       configHost(),
     );
-    const found = config.startJoin;
+    const found = config.retryJoinWan.slice(0, config.retryJoinWan.length / 2);
     assert.ok(found.length > 0 && found.every((address) => /^[\d.]+$/.test(address)), String(found));
-    assert.deepEqual(config.retryJoin, ["a b", ...found]);
-    assert.deepEqual([config.startJoinWan, config.retryJoinWan], [found, found]);
+    assert.deepEqual(config.retryJoin, ["a b", ...found, ...found]);
+    assert.deepEqual(config.retryJoinWan, [...found, ...found]);
     assert.deepEqual(config.recursors, [...new Set([found[0], "127.0.0.1", "dns.example:53"])]);
   });
 
@@ -212,6 +212,17 @@ describe("config sources", () => {
     const config = await loadConfig({ ...dev, files: ["d/"] }, host);
     assert.equal(config.nodeName, "b");
     assert.deepEqual(config.warnings, ["skipping file d/c.txt, extension must be .hcl or .json, or config format must be set"]);
+  });
+
+  it("loadConfig refuses a named file with an unknown extension, unless -config-format is given", async () => {
+    const host = configHost({ "acl.conf": "acl { enabled = true }" });
+    const sources = { ...dev, files: ["acl.conf"] };
+    await assert.rejects(loadConfig(sources, host), {
+      message: "file acl.conf has unknown extension; must be .hcl or .json, or config format must be set",
+    });
+
+    const config = await loadConfig({ ...sources, format: "hcl" }, host);
+    assert.equal(config.acl.isEnabled, true);
   });
 
   it("loadConfig does not warn about skipping the TLS files that the configuration references", async () => {
@@ -417,7 +428,7 @@ describe("config values", () => {
     );
     assert.equal(config.bootstrapExpect, 3);
     assert.deepEqual(config.warnings, ["bootstrap_expect > 0: expecting 3 servers"]);
-    assert.deepEqual([config.startJoin, config.retryJoin, config.retryInterval, config.retryMax], [["a"], ["b:1", "c"], 5000, 4]);
+    assert.deepEqual([config.retryJoin, config.retryInterval, config.retryMax], [["b:1", "c", "a"], 5000, 4]);
     const wan = await loadConfig(
       {
         ...emptySources,
@@ -425,7 +436,7 @@ describe("config values", () => {
       },
       configHost(),
     );
-    assert.deepEqual([wan.startJoinWan, wan.retryJoinWan, wan.retryIntervalWan, wan.retryMaxWan], [["d"], ["e"], 7000, 2]);
+    assert.deepEqual([wan.retryJoinWan, wan.retryIntervalWan, wan.retryMaxWan], [["e", "d"], 7000, 2]);
     assert.deepEqual(config.autopilot, {
       cleanupDeadServers: false,
       lastContactThreshold: 200,
@@ -436,6 +447,25 @@ describe("config values", () => {
       disableUpgradeMigration: false,
       upgradeVersionTag: "",
     });
+  });
+
+  it("loadConfig accepts bootstrap_expect = 1 in dev mode", async () => {
+    const config = await loadConfig(hcl("bootstrap_expect = 1"), configHost());
+    assert.deepEqual([config.devMode, config.bootstrap, config.bootstrapExpect], [true, true, 0]);
+  });
+
+  it("loadConfig accepts a service with the address 0.0.0.0, and warns that the servers will refuse it", async () => {
+    const { warnings } = await loadConfig(hcl('service { name = "web" address = "0.0.0.0" }'), configHost());
+    assert.match(warnings.join(), /The servers will refuse service "web": Invalid service address/);
+  });
+
+  it("loadConfig accepts an empty circonus_submission_interval, which is a string in Consul", async () => {
+    await loadConfig(hcl('telemetry { circonus_submission_interval = "" }'), configHost());
+  });
+
+  it("loadConfig warns about a datacenter whose name is not a DNS label", async () => {
+    const { warnings } = await loadConfig(hcl('datacenter = "eu_west"'), configHost());
+    assert.match(warnings.join(), /datacenter "eu_west" is not a valid DNS label/);
   });
 
   it("loadConfig treats bootstrap_expect = 1 as bootstrap mode, with a warning", async () => {
@@ -638,13 +668,11 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   maxQueryTime: 600_000,
   discoveryMaxStale: 0,
   sessionTtlMin: 10_000,
-  startJoin: [],
   retryJoin: [],
   atlasInfrastructure: "",
   atlasJoin: false,
   retryInterval: 30_000,
   retryMax: 0,
-  startJoinWan: [],
   retryJoinWan: [],
   retryIntervalWan: 30_000,
   retryMaxWan: 0,

@@ -41,7 +41,7 @@ async function joining(provider: Omit<InternalDiscoveryProvider, "name">, settin
     onExhausted() {},
     onJoined() {},
   });
-  await joins.start();
+  joins.start();
   await settle();
   return { clock, lines, joined, joins, error: () => joins.discoveries.latest[0]?.error ?? "" };
 }
@@ -146,8 +146,10 @@ describe("retry_join with a discovery provider", () => {
       ["mine pin=1 type=v5", /type must be one of v4, v6$/],
       ["mine pin=4711", /hidden@host refused {"pin":"hidden","type":"v4"}$/],
       ["constructor", /unknown provider. Use one of .*mine/],
-    ] as const)
-      await assert.rejects(joining({ keys, discover }, { start_join: [`provider=${entry}`] }), { message });
+    ] as const) {
+      const { joins } = await joining({ keys, discover }, { retry_join: [] });
+      await assert.rejects(joins.discoveries.join([`provider=${entry}`], "lan", "join"), { message });
+    }
   });
 
   it("retry_join joins new addresses from a provider's watch, rate-limited, until the agent stops", async () => {

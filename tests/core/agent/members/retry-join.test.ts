@@ -168,7 +168,7 @@ describe("retry_join_wan", () => {
   });
 });
 
-describe("start_join", () => {
+describe("a single join", () => {
   it("joinOnce makes a single attempt and logs its outcome", async () => {
     const lines: string[] = [];
     const logger = { log: (level: string, text: string) => lines.push(`${level}: ${text}`), child: () => logger } as never;
