@@ -273,3 +273,13 @@ export { compareAsUtf8 } from "../values/bytes.ts";
 export { withoutEmpty } from "../values/json.ts";
 export { WarningGroup } from "../warnings/group.ts";
 export { autoEncryptDenied, autoEncryptFailing } from "../warnings/network.ts";
+
+// The warnings of the service mesh.
+
+export {
+  bootstrapEntryRejected,
+  leafRenewalFailing,
+  meshCaFailing,
+  meshRootExpired,
+  meshRootExpiring,
+} from "../warnings/features.ts";

@@ -86,6 +86,13 @@ export { AgentError, type ErrorCode, hasErrorCode, messageOf, unreachable } from
 
 // Warnings.
 
+export {
+  followFailing,
+  kubernetesServiceNotSynced,
+  kubernetesSyncFailing,
+  metricsSinkFailing,
+  scheduledSnapshotsFailing,
+} from "../warnings/features.ts";
 export { noLeaderWarnings } from "../warnings/network.ts";
 export { certExpiryWarningWindow } from "../warnings/thresholds.ts";
 export type { WarningSink, WarningType } from "../warnings/warnings.ts";

@@ -60,6 +60,7 @@ export class RpcClient {
   /** By address, the connection failures since any server last responded. */
   readonly #failures = new Map<string, AgentError>();
   #sequence = 0;
+  #responseCount = 0;
   #closed = false;
 
   constructor(options: RpcClientOptions) {
@@ -107,6 +108,7 @@ export class RpcClient {
     options.cancel?.addEventListener("abort", onCancel);
     try {
       const { error, body } = await this.#exchange(callStream, method, args, (reader) => readBody(reader, () => timer?.cancel()));
+      this.#responseCount++;
       if (this.#failures.size > 0) this.#failures.clear();
       if (endsStream(error)) void release(callStream.stream);
       else session.giveBack(callStream);
@@ -129,6 +131,11 @@ export class RpcClient {
    */
   failureOf(address: Address): AgentError | undefined {
     return this.#failures.get(formatAddress(address));
+  }
+
+  /** How many calls any server has responded to, also with an error. */
+  get responseCount(): number {
+    return this.#responseCount;
   }
 
   /** How many bytes have arrived in the current sessions with a server. 0 without one. */

@@ -5,6 +5,7 @@ import {
   certificateNotYetValid,
   certificateRefused,
   serverCertificateExpired,
+  tlsHandshakeStalled,
   tlsMismatch,
   tlsUnknownCa,
   tlsWrongName,
@@ -26,12 +27,13 @@ const typesByText: readonly (readonly [RegExp, WarningType])[] = [
   [/x509: certificate has expired/, serverCertificateExpired],
   [/does not match certificate|no alternative name|not valid for name|certificate of a service/, tlsWrongName],
   [/remote error: tls: .*(?:certificate|unknown ca)/, certificateRefused],
-  [/tls: handshake failed: (?!.*timeout)/, tlsMismatch],
+  [/tls: handshake failed: .*timeout/, tlsHandshakeStalled],
+  [/tls: handshake failed: /, tlsMismatch],
 ];
 
 /**
  * `error` is that of a connection on which the server has sent no response. Returns undefined if it
- * has nothing to do with TLS, such as a timeout.
+ * has nothing to do with TLS, such as a refused connection.
  */
 export function tlsWarningFor(error: unknown, { usesTls, usesAutoEncrypt, serverOffersTls }: TlsUse): WarningType | undefined {
   // Something else closes such a connection, such as a proxy that cannot reach the server.

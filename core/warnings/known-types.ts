@@ -1,20 +1,21 @@
 /**
- * Looks up the warning types of this directory by code. Agents send each other only codes, so a
- * member cannot choose the advice that an operator reads.
+ * Looks up the built-in warning types by code. Agents send each other only codes, so a member
+ * cannot choose the advice that an operator reads.
  */
 import * as configuration from "./configuration.ts";
+import * as features from "./features.ts";
 import * as network from "./network.ts";
 import * as plugins from "./plugins.ts";
 import * as resources from "./resources.ts";
 import * as servers from "./servers.ts";
 import type { WarningType } from "./warnings.ts";
 
-const modules: readonly Readonly<Record<string, unknown>>[] = [configuration, network, plugins, resources, servers];
+const modules: readonly Readonly<Record<string, unknown>>[] = [configuration, features, network, plugins, resources, servers];
 
 const types = modules.flatMap((module) => Object.values(module)).filter(isWarningType);
 const typesByCode = new Map(types.map((type) => [type.code, type]));
 
-/** Returns undefined for a plugin's code, and for a code that a later release has added. */
+/** Returns undefined for the code of a user's plugin, and for a code that a later release has added. */
 export function knownWarningType(code: string): WarningType | undefined {
   return typesByCode.get(code);
 }

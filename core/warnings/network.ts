@@ -80,7 +80,7 @@ export const tlsUnknownCa: WarningType = {
 export const tlsWrongName: WarningType = {
   code: "tls-wrong-name",
   severity: "warning",
-  summary: "A server's certificate lacks the name server.DATACENTER.DOMAIN.",
+  summary: "A server's certificate was not issued for a server of this datacenter and domain.",
   remedy:
     "The agent cannot tell which side is wrong. If other agents accept that server, correct this agent's `domain`. Otherwise, give that server a certificate from `consul tls cert create -server -dc=DATACENTER`.",
   delay: misconfigurationDelay,
@@ -101,6 +101,16 @@ export const tlsMismatch: WarningType = {
   summary: "A server's port closes each new connection. Either only one side uses TLS, or a proxy cannot reach that server.",
   remedy: `The agent cannot tell which side is wrong. If the other agents work, give this one the same TLS settings: verify_outgoing, ca_file, and a certificate or auto_encrypt. If it has them, check any proxy in front of the server port. To enable TLS in a running cluster, follow ${procedures.enableTls}`,
   delay: misconfigurationDelay,
+};
+
+export const tlsHandshakeStalled: WarningType = {
+  code: "tls-handshake-stalled",
+  severity: "warning",
+  summary:
+    "A server accepts connections, but the TLS handshake times out. Either the network drops large packets (a wrong MTU), or that server is overloaded.",
+  remedy:
+    "Test with `ping -M do -s 1472 SERVER`. If only smaller packets arrive, correct the MTU of the interfaces and tunnels on the path. Otherwise, run consul doctor at that server.",
+  delay: 10_000,
 };
 
 export const certificateRefused: WarningType = {
@@ -218,6 +228,14 @@ export const discoveryFailing: WarningType = {
   delay: 10_000,
 };
 
+export const joinPortWrong: WarningType = {
+  code: "join-port-wrong",
+  severity: "warning",
+  summary: "The agent cannot join the cluster, because a join address has a port that is not the gossip port.",
+  remedy: "In retry_join, use the gossip port (8301 by default) or leave the port out, and restart the agent.",
+  delay: misconfigurationDelay,
+};
+
 export const joinFailing: WarningType = {
   code: "join-failing",
   severity: "warning",
@@ -226,7 +244,7 @@ export const joinFailing: WarningType = {
     "Check retry_join, that agents run at those addresses, and that no firewall blocks their gossip port (TCP 8301 by default).",
   // Shorter than the delays of its consequences.
   delay: 12_000,
-  causedBy: [discoveryFailing],
+  causedBy: [discoveryFailing, joinPortWrong],
 };
 
 /** Unlike `join-failing`, this causes no other problem, and so must not hide any. */
@@ -276,6 +294,13 @@ export const wanJoinFailing: WarningType = {
   delay: failureDetectionDelay,
 };
 
+export const wanKeyMismatch: WarningType = {
+  code: "wan-key-mismatch",
+  severity: "warning",
+  summary: "Servers of this datacenter have different gossip keys for the WAN pool, so they cannot all reach other datacenters.",
+  remedy: `This server cannot tell which key is right. On each server, compare serf/remote.keyring with serf/local.keyring in the data directory, and follow ${procedures.repairWanKey}`,
+};
+
 export const wanGossipUnreachable: WarningType = {
   code: "wan-gossip-unreachable",
   severity: "warning",
@@ -302,6 +327,7 @@ const tlsFailures = [
   tlsWrongName,
   serverCertificateExpired,
   tlsMismatch,
+  tlsHandshakeStalled,
   certificateRefused,
 ];
 const joinRefusals = [gossipKeyMismatch, wrongDatacenter, nodeIdConflict];

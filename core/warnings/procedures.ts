@@ -7,6 +7,7 @@ export const procedures = {
   enableTls: "docs/guides/secure-running-cluster.md#enable-tls",
   enableAcls: "docs/guides/secure-running-cluster.md#enable-acls",
   rotateGossipKey: "docs/guides/secure-cluster.md#rotate-the-gossip-key",
+  repairWanKey: "docs/guides/troubleshooting.md#wan-key-mismatch",
   replaceCa: "docs/guides/tls.md#replace-the-ca",
   restart: "docs/guides/operating.md#restart-agents",
   upgrade: "docs/guides/operating.md#upgrade-one-by-one",

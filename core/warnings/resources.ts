@@ -98,6 +98,7 @@ export const limitReached: WarningType = {
   code: "limit-reached",
   severity: "warning",
   summary: "The agent keeps refusing or delaying requests or connections, because they exceed a limit.",
-  remedy: "Find the busiest callers with `consul top`, and reduce their load, or raise the limit named in the cause.",
+  remedy:
+    "Reduce the load, or raise the limit that the agent's log names. With many watches from one host, it is usually limits.http_max_conns_per_client. `consul top` shows the busiest callers, but not watches that are still waiting.",
   expiresAfter: 30_000,
 };

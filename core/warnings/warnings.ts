@@ -6,8 +6,8 @@
  *   raise ──► pending ── its delay passes ──► listed ── clear, or it expires ──► gone
  *                                               └── left out while one of its root causes is listed
  *
- * The other files of this folder define the types of warnings, by subject. A built-in plugin
- * defines its own in its warnings.ts. docs/guides/troubleshooting.md has an entry for each code.
+ * The other files of this folder define the types of warnings, by subject, also those of the
+ * built-in plugins. docs/guides/troubleshooting.md has an entry for each code.
  */
 import type { Clock } from "../ports/clock.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";

@@ -3,6 +3,7 @@
  * `config_entries.bootstrap` that are missing. In any other it copies the primary's.
  */
 import {
+  bootstrapEntryRejected,
   type Command,
   type ConfigEntry,
   type ConfigEntryRecord,
@@ -22,7 +23,6 @@ import {
 import { type AgentConfig, messageOf } from "../../core/plugin/mod.ts";
 import { supportsIntentionEntries } from "./supported-kinds.ts";
 import { type TableReplicationSpec, type TableReplicatorOptions, tableReplicator } from "./table-copy.ts";
-import { bootstrapEntryRejected } from "./warnings.ts";
 
 interface ConfigEntryRoutineOptions extends SecondaryReplicatorOptions, TableReplicatorOptions {
   readonly currentConfig: () => Pick<AgentConfig, "bootstrapEntries">;

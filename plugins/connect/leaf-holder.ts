@@ -1,9 +1,9 @@
 /** Holds one certificate, and decides when the next one is due. */
 import type { Random, Validity } from "../../core/agent/internal.ts";
+import { leafRenewalFailing } from "../../core/agent/internal.ts";
 import type { WarningSink } from "../../core/plugin/mod.ts";
 import { AgentError, type EpochMillis, type Millis, messageOf, type Runtime, randomBetween } from "../../core/plugin/mod.ts";
 import type { IssuedCert } from "./ca/rpc.ts";
-import { leafRenewalFailing } from "./warnings.ts";
 
 const retryMin: Millis = 5000;
 const retryMax: Millis = 30_000;

@@ -23,13 +23,13 @@ import { AgentError, assert, hasErrorCode } from "../../core/errors/errors.ts";
 import { listenOnIpv6Loopback } from "../../core/plugin/ipv6-loopback.ts";
 import { type InternalContext, type InternalPlugin, type Lifecycle, queryExecutors } from "../../core/plugin/plugin.ts";
 import type { Address, ByteStream, DatagramSocket, Datagrams, Packet, StreamListener } from "../../core/ports/mod.ts";
+import { recursorInvalid, recursorLoop } from "../../core/warnings/features.ts";
 import { dnsZones } from "./extension.ts";
 import { Lookup } from "./lookup.ts";
 import { Recursors } from "./recursors.ts";
 import { DnsServer } from "./server.ts";
 import { settingsOf } from "./settings.ts";
 import { TcpConnections } from "./tcp.ts";
-import { recursorInvalid } from "./warnings.ts";
 
 /**
  * The system chooses a free UDP port for port 0, but the same TCP port may be taken. This is how
@@ -104,9 +104,12 @@ export const dnsPlugin: InternalPlugin = {
 };
 
 function warnOfInvalidRecursors({ config, warnings }: AgentApi): void {
-  const { badRecursors } = settingsOf(config);
+  const { badRecursors, ownRecursors } = settingsOf(config);
   if (badRecursors.length === 0) warnings.clear(recursorInvalid);
   else warnings.raise(recursorInvalid, `These entries are invalid: ${badRecursors.join(", ")}`);
+
+  if (ownRecursors.length === 0) warnings.clear(recursorLoop);
+  else warnings.raise(recursorLoop, `This agent listens at ${ownRecursors.join(", ")}`);
 }
 
 async function bind(datagrams: Datagrams, at: Address, server: DnsServer): Promise<DatagramSocket> {

@@ -14,12 +14,12 @@ import { takeDescriptors } from "../../core/ports/streams.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { Bytes } from "../../core/values/bytes.ts";
+import { recursorFailing } from "../../core/warnings/features.ts";
 import type { WarningSink } from "../../core/warnings/warnings.ts";
 import { type DnsQuery, decodeUpstream, questionText } from "./message.ts";
 import { type DnsRecord, rcodes } from "./records.ts";
 import type { Settings } from "./settings.ts";
 import type { QuerySender } from "./size.ts";
-import { recursorFailing } from "./warnings.ts";
 
 /**
  * How many requests to one recursor may be in progress, of which one client can cause half. Further
@@ -58,11 +58,10 @@ export class Recursors {
       const request = { query: query.packet, questionEnd: query.questionEnd, transport: client.transport };
       const reply = await this.#exchange(recursor, client.host, request, settings);
       if (reply === undefined) continue;
-      const rcode = (reply[3] as number) & 15;
-      if (rcode !== rcodes.success && rcode !== rcodes.nameError) {
+      if (!isUsable(reply)) {
         this.#ports.logger.log("debug", "recurse failed for question", {
           question: questionText(query),
-          rcode,
+          rcode: rcodeOf(reply),
           recursor: formatAddress(recursor),
         });
         continue;
@@ -141,7 +140,8 @@ export class Recursors {
       const timeout = settings.config.dns.recursorTimeout;
       const host = await this.#names.addressOf(to.host, timeout);
       const reply = await queryServer(this.#ports, { ...request, to: { host, port: to.port }, timeout });
-      this.#ports.warnings?.clear(recursorFailing, recursor);
+      // An error code may concern only one name, so it neither raises nor clears the warning.
+      if (isUsable(reply)) this.#ports.warnings?.clear(recursorFailing, recursor);
       return reply;
     } catch (error) {
       this.#ports.logger.log("error", "recurse failed", { error: messageOf(error), recursor });
@@ -152,6 +152,12 @@ export class Recursors {
       release();
     }
   }
+}
+
+const rcodeOf = (reply: Bytes): number => (reply[3] as number) & 15;
+
+function isUsable(reply: Bytes): boolean {
+  return rcodeOf(reply) === rcodes.success || rcodeOf(reply) === rcodes.nameError;
 }
 
 function isAlias(record: DnsRecord): record is Extract<DnsRecord, { kind: "name" }> {

@@ -1,5 +1,5 @@
 import type { AgentConfig } from "../../core/config/config.ts";
-import { parseUnmappedIp } from "../../core/go/ip.ts";
+import { isLoopback, parseUnmappedIp } from "../../core/go/ip.ts";
 import type { Address } from "../../core/ports/net.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { splitName, type Zones, zoneOf } from "./names.ts";
@@ -23,6 +23,8 @@ export interface Settings {
   readonly recursors: readonly Address[];
   /** Entries of `recursors` that are neither addresses nor names. They are not used. */
   readonly badRecursors: readonly string[];
+  /** Entries of `recursors` at which this agent listens. A query would never end, so they are not used. */
+  readonly ownRecursors: readonly string[];
   readonly sizes: SizeRules;
   /** The TTL in seconds for a service, given by its name in lower case. */
   serviceTtl(service: string): number;
@@ -35,9 +37,11 @@ export function settingsOf(config: AgentConfig): Settings {
   const altDomain = splitName(config.altDomain);
   const recursors: Address[] = [];
   const badRecursors: string[] = [];
+  const ownRecursors: string[] = [];
   for (const text of config.recursors) {
     const address = recursorAddress(text);
     if (address === undefined) badRecursors.push(text);
+    else if (isOwnListener(address, config)) ownRecursors.push(text);
     else recursors.push(address);
   }
   const { udpAnswerLimit, enableTruncate, disableCompression } = config.dns;
@@ -51,6 +55,7 @@ export function settingsOf(config: AgentConfig): Settings {
     nodeTtl: toTtlSeconds(config.dns.nodeTtl),
     recursors,
     badRecursors,
+    ownRecursors,
     sizes: { udpAnswerLimit, enableTruncate, compress: !disableCompression },
     serviceTtl: serviceTtls(config.dns.serviceTtl),
   });
@@ -90,4 +95,12 @@ function serviceTtls(ttls: Readonly<Record<string, Millis>>): (service: string) 
  */
 export function toTtlSeconds(duration: Millis): number {
   return Math.min(Math.max(Math.floor(duration / 1000), 0), 0x7fffffff);
+}
+
+function isOwnListener({ host, port }: Address, { dnsAddrs, advertiseAddr }: AgentConfig): boolean {
+  const isThisMachine = isLoopback(host) || host === advertiseAddr;
+  return dnsAddrs.some((at) => {
+    if ("path" in at || at.port !== port) return false;
+    return at.host === host || (at.host === "0.0.0.0" && isThisMachine && !host.includes(":"));
+  });
 }

@@ -12,6 +12,7 @@ import {
   Backoff,
   CancelSource,
   type EpochMillis,
+  followFailing,
   hasErrorCode,
   inTurns,
   type Logger,
@@ -29,7 +30,6 @@ import {
 import { type ChangeBatch, type Cursor, configuredStreams, type OriginClient } from "./origin.ts";
 import { affectsOtherRows, changesToTxnOperations, diffOperations, orderOperations, type ReplicationStream } from "./rows.ts";
 import { type FollowSettings, followConfigError } from "./settings.ts";
-import { followFailing } from "./warnings.ts";
 
 const fileName = "follow";
 const retryFirst: Millis = 100;

@@ -161,6 +161,7 @@ export class HttpApp {
       return this.#finish("api", reply, request);
     } catch (error) {
       logError(this.#context, request, error);
+      this.#observer.onError(request, error);
       const reply = isCancelled(request, error) ? cancelledResponse : read.onError(error);
       this.#record(request, read, secret, reply.status, begun);
       return this.#finish("api", reply, request);
@@ -310,6 +311,7 @@ export class HttpApp {
     } catch (error) {
       logError(this.#context, request, error);
       if (audit !== undefined && error instanceof AgentError) audit.errorCode = error.code;
+      this.#observer.onError(arrived, error);
       return isCancelled(arrived, error) ? cancelledResponse : errorReply(error);
     } finally {
       // A stream has only begun at this point, so its duration is unknown.

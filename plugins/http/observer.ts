@@ -1,5 +1,7 @@
 /** Reports every HTTP request to the agent, for the audit log and for tracing load. */
+
 import type { RequestsApi } from "../../core/api/requests.ts";
+import { AgentError } from "../../core/errors/errors.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { type AuditDetails, shortId } from "../../core/values/audit.ts";
@@ -34,6 +36,7 @@ const blockingParameters = ["index", "hash", "wait"];
 export class RequestObserver {
   readonly #requests: RequestsApi;
   readonly #findRoute: (request: DirectRequest) => RoutedTarget | undefined;
+  readonly #errorCodes = new WeakMap<DirectRequest, string>();
   readonly #operations = new Map<Route, Map<string, string>>();
 
   constructor(requests: RequestsApi, findRoute: (request: DirectRequest) => RoutedTarget | undefined) {
@@ -55,6 +58,11 @@ export class RequestObserver {
   /** Call this before the route runs. Returns undefined for a read, and if auditing is off. */
   onRequest(method: string, route: Route | undefined, secret: string | undefined): AuditDetails | undefined {
     return isWrite(method, route) ? this.#requests.beginWrite(secret) : undefined;
+  }
+
+  /** Notes why a request has failed, because most errors have the same status, 500. */
+  onError(request: DirectRequest, error: unknown): void {
+    if (error instanceof AgentError) this.#errorCodes.set(request, error.code);
   }
 
   /**
@@ -91,7 +99,7 @@ export class RequestObserver {
       isBlocking: mayBlock || waitingRoutes.has(target?.route.path ?? ""),
       audit,
       status,
-      errorCode: errorCodeOfStatus(status),
+      errorCode: errorCodeOfStatus(status, this.#errorCodes.get(request)),
     });
   }
 }
@@ -100,11 +108,11 @@ function isWrite(method: string, route: Route | undefined): boolean {
   return !isReadMethod(method) && !readOnlyRoutes.has(route?.path ?? "");
 }
 
-function errorCodeOfStatus(status: number): string | undefined {
+function errorCodeOfStatus(status: number, thrownCode = "internal"): string | undefined {
   if (status < 400) return undefined;
   if (status === 401 || status === 403) return "permission-denied";
   if (status === 429) return "rate-limited";
-  return status < 500 ? "bad-request" : "internal";
+  return status < 500 ? "bad-request" : thrownCode;
 }
 
 /** In the legacy ACL API, the ID of a token is its secret. The other routes have no name. */

@@ -11,9 +11,8 @@
  *   rows.ts       the rows of a Service, and the operations that write them
  */
 import { leaderRoutines } from "../../core/agent/extension.ts";
-import { CancelSource, type InternalPlugin, kubernetesClients, messageOf } from "../../core/plugin/mod.ts";
+import { CancelSource, type InternalPlugin, kubernetesClients, kubernetesSyncFailing, messageOf } from "../../core/plugin/mod.ts";
 import { parseSettings, type Settings, throwInvalidSetting } from "./settings.ts";
-import { syncFailing } from "./warnings.ts";
 
 export const kubernetesSyncPlugin: InternalPlugin<Settings | undefined> = {
   kind: "internal",
@@ -39,12 +38,12 @@ export const kubernetesSyncPlugin: InternalPlugin<Settings | undefined> = {
         leadership = new CancelSource();
         lead(leadership).catch((error) => {
           logger.log("error", "Cannot start the sync", { error: messageOf(error) });
-          warnings.raise(syncFailing, messageOf(error));
+          warnings.raise(kubernetesSyncFailing, messageOf(error));
         });
       },
       stop() {
         leadership?.abort();
-        warnings.clear(syncFailing);
+        warnings.clear(kubernetesSyncFailing);
       },
     });
     return { start: async () => void findClient(), stop: async () => leadership?.abort() };

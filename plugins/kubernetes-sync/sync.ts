@@ -8,7 +8,17 @@
  */
 import { foldCase, type ServerContext } from "../../core/agent/extension.ts";
 import type { Millis, Query, Steps, TxnOp, WarningSink } from "../../core/plugin/mod.ts";
-import { AgentError, abortWith, CancelSource, cancelledError, inTurns, messageOf, pause } from "../../core/plugin/mod.ts";
+import {
+  AgentError,
+  abortWith,
+  CancelSource,
+  cancelledError,
+  inTurns,
+  kubernetesServiceNotSynced,
+  kubernetesSyncFailing,
+  messageOf,
+  pause,
+} from "../../core/plugin/mod.ts";
 import { Informer, type InformerContext } from "./informer.ts";
 import { isShared, validateName } from "./names.ts";
 import { readService, readSlice, type Service, type Slice } from "./objects.ts";
@@ -16,7 +26,6 @@ import { namespaceOf, ServiceQueue } from "./queue.ts";
 import type { Diff, Instance, Writes } from "./rows.ts";
 import { desiredInstances, diffInstances, hasFields, nodeMeta, removalOf, serviceKeyOf, templateOf } from "./rows.ts";
 import type { Settings } from "./settings.ts";
-import { serviceNotSynced, syncFailing } from "./warnings.ts";
 
 /** All Services are compared this often, because others change the catalog, too. */
 const resyncInterval: Millis = 10_000;
@@ -100,24 +109,24 @@ export class Sync {
     }
     // The last values of a former leader would keep an alert firing.
     for (const gauge of [healthy, failing]) gauge.remove?.();
-    warnings.clear(syncFailing);
-    warnings.clear(serviceNotSynced);
+    warnings.clear(kubernetesSyncFailing);
+    warnings.clear(kubernetesServiceNotSynced);
   }
 
   #updateWarnings(): void {
     const { warnings } = this.#options;
     const failure = this.#failure ?? this.#services.failure ?? this.#slices.failure;
-    if (failure === undefined) warnings.clear(syncFailing);
-    else warnings.raise(syncFailing, failure);
+    if (failure === undefined) warnings.clear(kubernetesSyncFailing);
+    else warnings.raise(kubernetesSyncFailing, failure);
 
     const [first, ...others] = [...this.#notices].filter(([, { isFailure }]) => isFailure);
     if (first === undefined) {
-      warnings.clear(serviceNotSynced);
+      warnings.clear(kubernetesServiceNotSynced);
       return;
     }
     const [key, { reason }] = first;
     const more = others.length === 0 ? "" : ` (and ${others.length} more)`;
-    warnings.raise(serviceNotSynced, `Cannot sync ${key}${more}: ${reason}`);
+    warnings.raise(kubernetesServiceNotSynced, `Cannot sync ${key}${more}: ${reason}`);
   }
 
   async #reconcile(): Promise<void> {

@@ -24,13 +24,13 @@ import {
   oneLine,
   pause,
   type Runtime,
+  scheduledSnapshotsFailing,
   toHex,
   type WarningSink,
   withTimeout,
 } from "../../core/plugin/mod.ts";
 import { clockSkewMax, type LastSnapshotTracker } from "./last-success.ts";
 import type { Settings } from "./settings.ts";
-import { scheduledSnapshotsFailing } from "./warnings.ts";
 
 /** Also the delay after a failure. Timers do not follow a wall clock that is set. */
 const pauseMax: Millis = 60_000;

@@ -11,11 +11,11 @@ import {
   type MetricListener,
   type Millis,
   messageOf,
+  metricsSinkFailing,
   parseSocketIp,
   type Timer,
 } from "../../core/plugin/mod.ts";
 import { dogStatsdLine, LineBatch, statsdLine } from "./lines.ts";
-import { metricsSinkFailing } from "./warnings.ts";
 
 /** A name is looked up again after this time, because metrics servers move. */
 const lookupInterval: Millis = 60_000;

@@ -12,12 +12,12 @@ import {
   type MetricListener,
   type Millis,
   messageOf,
+  metricsSinkFailing,
   pause,
   type Streams,
   withTimeout,
 } from "../../core/plugin/mod.ts";
 import { LineBatch, statsdLine } from "./lines.ts";
-import { metricsSinkFailing } from "./warnings.ts";
 
 const connectTimeout: Millis = 10_000;
 const reconnectInterval: Millis = 5000;

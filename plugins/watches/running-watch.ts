@@ -6,11 +6,11 @@ import { encodeQuery, escapeExactPath, type QueryParameters } from "../../core/g
 import type { Clock, Logger } from "../../core/ports/mod.ts";
 import { CancelSource } from "../../core/time/cancel-source.ts";
 import { emptyBytes } from "../../core/values/bytes.ts";
+import { watchFailing, watchHandlerFailed } from "../../core/warnings/features.ts";
 import type { WarningSink } from "../../core/warnings/warnings.ts";
 import type { InProcessHttpApi } from "../http/internal.ts";
 import type { WatchDefinition } from "./definition.ts";
 import { type HandlerDependencies, runHandler } from "./handlers.ts";
-import { watchFailing, watchHandlerFailed } from "./warnings.ts";
 import { type WatchResponse, watchUpdates } from "./watch.ts";
 
 export interface RunningWatchOptions {

@@ -148,7 +148,7 @@ describe("servers with small disks", () => {
     for (let count = 0; count < 80; count++) assert.equal((await grow(0)).status, 200);
     await waitFor(
       () => doctor(follower),
-      (report) => /WARNING \(disk-low\): .*has [\d.]+ MiB of free disk space, and needs [\d.]+ MiB/.test(report),
+      (report) => /WARNING \(disk-low\): .*\n +Cause.*has [\d.]+ MiB of free disk space, and needs [\d.]+ MiB/.test(report),
     );
     const state = await follower.agent.request("GET", "/v1/operator/autopilot/state");
     assert.equal(state.body.split(/"TotalBytes":\s*25165824/).length, 4);
@@ -276,7 +276,7 @@ describe("a server whose disk is full", () => {
     for (const { ports, agent } of group.servers) {
       const doctor = await waitFor(
         () => run(consulPath, ["doctor", `-http-addr=127.0.0.1:${ports.http}`]),
-        ({ stdout }) => /CRITICAL \(server-cannot-write\): .*no space left/.test(stdout),
+        ({ stdout }) => /CRITICAL \(server-cannot-write\): .*\n +Cause.*no space left/.test(stdout),
       );
       assert.doesNotMatch(doctor.stdout, /peers\.json/);
       assert.doesNotMatch(agent.output, /entering candidate state/);

@@ -66,6 +66,11 @@ function failAllMembers(path: string, body: string): [number, string] | undefine
   return path.includes("/members") ? [200, body.replaceAll(/"Status": ?1/g, '"Status":4')] : undefined;
 }
 
+/** A change for `throughProxy`: the dev agent seems to be one for production. */
+function hideDevMode(path: string, body: string): [number, string] | undefined {
+  return path.includes("/agent/self") ? [200, body.replace(/"DevMode": ?true/, '"DevMode":false')] : undefined;
+}
+
 describe("consul doctor", () => {
   it("`consul doctor` does not initialize the Connect CA", async (test) => {
     const agent = await start(test);
@@ -108,14 +113,14 @@ describe("consul doctor", () => {
       const skipped = skipping("tls", "gossip", "backup", "members", "releases");
       await finds(server, [skipped], /^No problems found/m);
       await start(test, { args: ["-node=hidden", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, join], ready: /running/ });
-      await finds(server, [skipped], /ACLs hide members/);
+      await finds(server, [skipped], /may not read all members/);
     });
 
-  it("`consul doctor` passes a healthy cluster, and warns of missing or failing backups and a weak token", async (test) => {
+  it("`consul doctor` is quiet about a healthy secure cluster, and warns of failing backups and a missing token", async (test) => {
     const { servers, folder, createToken, start } = await secureCluster(test, 3);
     const token = `-token=${await createToken({ Policies: [{ Name: "builtin/global-read-only" }] })}`;
     const [first] = servers as [RunningAgent];
-    await finds(first, [token, skipping()], /WARNING \(backup\): No snapshots are scheduled/, /^1 problem found/m);
+    await finds(first, [token, skipping()], /^Note: No snapshots are scheduled/m, /^No problems found\.$/m);
     const restartWith = async (path: string) => {
       for (const [at, server] of servers.entries()) {
         server.signal("SIGKILL");
@@ -127,14 +132,14 @@ describe("consul doctor", () => {
     const target = join(temporaryFolder(), "snapshots");
     writeFileSync(target, "a file in the place of the folder");
     await restartWith(target);
-    const failing = /WARNING \(scheduled-snapshots-failing\): .*None has succeeded/;
+    const failing = /WARNING \(scheduled-snapshots-failing\): .*\n +Cause.*None has succeeded/;
     await waitFor(
       () => Promise.all(servers.map((server) => server.consul(["doctor", token]))),
       (runs) => runs.some(({ stdout }) => failing.test(stdout)),
     );
     await restartWith(temporaryFolder());
     assert.equal((await finds(first, [token, skipping()], /^No problems found/m)).code, 0);
-    assert.equal((await finds(first, [], /WARNING \(token\): The token may not read .*\/v1\/agent\/self/)).code, 2);
+    await finds(first, [], /^WARNING \(token\): .*no token\.\n +Set CONSUL_HTTP_TOKEN/, /^1 problem found\.$/m);
   });
 
   it("`consul doctor` does not advise starting a server that is running but unhealthy", async (test) => {
@@ -145,7 +150,7 @@ describe("consul doctor", () => {
     const { stdout } = await throughProxy(agent, [insecure], (path, body) =>
       path.includes("/autopilot/health") ? [200, body.replaceAll(/"Healthy": ?true/g, '"Healthy":false')] : undefined,
     );
-    assert.match(stdout, /\(quorum\): .*Unhealthy: .*\n +An unhealthy server is running/);
+    assert.match(stdout, /\(quorum\): .*Unhealthy: .*\n +Run consul doctor at s/);
     assert.doesNotMatch(stdout, /Behind/);
   });
 
@@ -177,8 +182,8 @@ describe("consul doctor", () => {
     await finds(
       agent,
       [insecure],
-      /CRITICAL \(quorum\): The cluster cannot lose another server.*Failed: s2.*\n +Start the missing server/,
-      /Members have failed: s2/,
+      /CRITICAL \(quorum\): One more server failure will stop the cluster.*Failed: s2.*\n +Start the missing server/,
+      /Servers have failed: s2.*\n.*force-leave -prune s2$/m,
     );
     await waitFor(
       () => throughProxy(agent, [insecure], failAllMembers),
@@ -208,19 +213,24 @@ describe("consul doctor", () => {
   it("`consul doctor` prints the agent's warnings first and in full, and -skip takes their codes", async (test) => {
     const agent = await start(test);
     await finds(agent, [insecure], /^No problems found/m);
-    const Cause = `${"A voter has lost entries. ".repeat(10)}systemctl restart consul`;
-    const warning = { Severity: "warning", Summary: "It is wrong.", Cause, Remedy: "Fix it.", Consequences: [] };
+    const Cause = `${"A voter has lost entries. ".repeat(10)}systemctl restart consul; another cause`;
+    const warning = { Severity: "warning", Summary: "It is wrong.", Cause, Remedy: "Fix DATACENTER.", Consequences: [] };
     const warnings = [
       { ...warning, Code: "zone.with-effects", Consequences: ["other"] },
       { ...warning, Code: "zone.alone" },
     ];
     const doctor = (...args: string[]) =>
-      throughProxy(agent, args, (path) => (path.startsWith("/v1/agent/warnings") ? [200, JSON.stringify(warnings)] : undefined));
+      throughProxy(agent, args, (path, body) =>
+        path.startsWith("/v1/agent/warnings") ? [200, JSON.stringify(warnings)] : hideDevMode(path, body),
+      );
     const checksOf = ({ stdout }: { stdout: string }) => stdout.match(/(?<=^WARNING \()[^)]+/gm);
 
     const all = await doctor(skipping("tls", "gossip", "backup"));
     assert.deepEqual(checksOf(all), ["zone.with-effects", "zone.alone", "acl"]);
-    assert.match(all.stdout, /It is wrong\. A voter has lost.*systemctl restart consul\n {2}Fix it\.$/m);
+    assert.match(
+      all.stdout,
+      /It is wrong\.\n {2}Cause: A voter has lost.*restart consul\n {2}Cause: another cause\n {2}Fix dc1\.$/m,
+    );
     assert.match(all.stdout, /^Note: zone\.with-effects probably also causes other\./m);
     assert.deepEqual(checksOf(await doctor(`${insecure},zone.alone,zone.with-effects`)), ["zone.with-effects"]);
   });
@@ -247,7 +257,7 @@ describe("consul doctor", () => {
 
     const { stdout } = await doctor(insecure);
     assert.match(stdout, /^CRITICAL \(cut-off\): The health data of c1000, .* and 4995 more is out of date\. .*It is wrong\.$/m);
-    assert.match(stdout, /^WARNING \(disk-low\): At s2: It is wrong\. 1 GiB is free\.\n {2}Fix it\.$/m);
+    assert.match(stdout, /^WARNING \(disk-low\): At s2: It is wrong\.\n {2}Cause at s2: 1 GiB is free\.\n {2}Fix it\.$/m);
     assert.match(stdout, /^WARNING \(agents\): The warnings of s3 are unknown\. It did not answer$/m);
     assert.match(stdout, /^Not checked: The warnings of old,/m);
     assert.match(stdout, /^Not checked: The warnings of new are not known yet,/m);
@@ -294,7 +304,7 @@ describe("consul doctor", () => {
     const { stdout } = await throughProxy(agent, ["web"], (path) =>
       path.includes("/members/warnings") ? [200, body] : undefined,
     );
-    assert.match(stdout, /^Not checked: Whether the catalog lacks instances at cut-off, denied, /m);
+    assert.match(stdout, /^Not checked: Unlisted instances at cut-off, denied\./m);
   });
 
   it("`consul doctor` names a server by its address if gossip does not know its ID", async (test) => {
@@ -384,13 +394,41 @@ describe("consul doctor", () => {
     assert.doesNotMatch(stdout, /cert_file/);
   });
 
-  it("`consul doctor -format=json` reports that ACLs, backups, gossip encryption and TLS are off", async (test) => {
+  it("`consul doctor -format=json` reports that ACLs, gossip encryption and TLS are off, except at a dev agent", async (test) => {
     const agent = await start(test);
-    const { code, stdout } = await finds(agent, ["-format=json", skipping()], /^(?!.*"(?:quorum|api)")/s);
+    assert.equal((await finds(agent, [skipping()], /There is one server/, /^No problems found\.$/m)).code, 0);
+    const { code, stdout } = await throughProxy(agent, ["-format=json", skipping()], hideDevMode);
     const { Findings } = JSON.parse(stdout);
-    assert.deepEqual([code, Findings.map(({ Check }: { Check: string }) => Check)], [2, ["acl", "backup", "gossip", "tls"]]);
+    assert.deepEqual([code, Findings.map(({ Check }: { Check: string }) => Check)], [2, ["acl", "gossip", "tls"]]);
     assert.deepEqual(Object.keys(Findings[0]), ["Check", "Severity", "Problem", "Fix"]);
-    assert.equal((await finds(agent, [insecure], /There is one server/)).code, 0);
+  });
+
+  it("`consul doctor` has only notes about a failed client agent and one of Consul, but warns of a server of Consul", async (test) => {
+    const agent = await start(test);
+    await finds(agent, [skipping()], /^No problems found/m);
+    const withMembers = (...added: object[]) =>
+      throughProxy(agent, [skipping("ports")], (path, body) =>
+        /\/members(\?|$)/.test(path) ? [200, JSON.stringify([...JSON.parse(body), ...added])] : undefined,
+      );
+    const old = { Name: "old", Status: 1, Tags: { role: "node", build: "1.21.4" } };
+
+    const { code, stdout } = await withMembers(old, { ...old, Name: "gone", Status: 4 });
+    assert.equal(code, 0, stdout);
+    assert.match(stdout, /^Note: Agents run different releases.*\nNote: Client agents have failed: gone\./m);
+    assert.match((await withMembers({ ...old, Tags: { ...old.Tags, role: "consul" } })).stdout, /^WARNING \(releases\)/m);
+  });
+
+  it("`consul doctor` names http_max_conns_per_client if the agent refuses all or some of its connections", async (test) => {
+    const agent = await start(test);
+    await finds(agent, [skipping()], /^No problems found/m);
+    const refusal = "Your IP is issuing too many concurrent connections, please rate limit your calls";
+    for (const refusedPaths of [/./, /autopilot|nodes/]) {
+      const { stdout } = await throughProxy(agent, [skipping()], (path) =>
+        refusedPaths.test(path) ? [429, refusal] : undefined,
+      );
+      assert.match(stdout, /^CRITICAL \(limit-reached\): .*http_max_conns_per_client/);
+      assert.match(stdout, /^1 problem found/m);
+    }
   });
 
   it("`consul doctor` reports closed ports, clock skew, an expiring certificate and default-allow ACLs", async (test) => {
@@ -410,7 +448,7 @@ describe("consul doctor", () => {
       [root],
       /cannot connect to the gossip port 127.0.0.2:\d+ of odd, the server port 127.0.0.2:\d+ of odd/,
       /The clock of odd is (9|10) min ahead of this machine's/,
-      /^WARNING \(certificate-expiring\): .*in 9 days/,
+      /^WARNING \(certificate-expiring\): .*\n +Cause.*in 9 days/,
       /ACLs allow by default/,
       /The server port accepts callers without a certificate/,
     );
@@ -420,7 +458,7 @@ describe("consul doctor", () => {
     const agent = await start(test, { args: ["-dev", "-log-level=info"], env: { CONSUL_MEMORY_MIB: "200" } });
     for (let key = 0; (await agent.request("PUT", `/v1/kv/k${key}`, "x".repeat(400_000))).status === 200; key++)
       assert.ok(key < 1000);
-    await finds(agent, [insecure], /\(memory-(full|low)\): .*Its data takes [\d.]+ MiB of the [\d.]+ MiB/);
+    await finds(agent, [insecure], /\(memory-(full|low)\): .*\n +Cause.*Its data takes [\d.]+ MiB of the [\d.]+ MiB/);
   });
 
   it("`consul doctor` works against Consul 1.8.7, and reports mixed releases", withConsul, async (test) => {
@@ -436,7 +474,7 @@ describe("consul doctor", () => {
       ).code,
       0,
     );
-    await finds(server, [], /ACLs are off/, /TLS is off/, /Gossip is not encrypted/);
+    assert.match((await throughProxy(server, [], hideDevMode)).stdout, /ACLs are off.*Gossip is not encrypted.*TLS is off/s);
     const args = [
       "-node=ours",
       "-bind=127.0.0.1",
@@ -448,7 +486,7 @@ describe("consul doctor", () => {
       client,
       [skipping("acl", "tls", "gossip")],
       /different releases: Consul 1\.8\.7 \(.*\); Proconsul \S+ \(ours\)/,
-      /^1 problem/m,
+      /^No problems found/m,
     );
   });
 
@@ -521,6 +559,22 @@ describe("consul doctor SERVICE", () => {
     assert.match(stdout, /WARNING \(api\): DNS was not checked/);
   });
 
+  it("`consul doctor SERVICE` reports a name with a dot, and a loopback address on another node", async (test) => {
+    const agent = await start(test);
+    await put(agent, "agent/service/register", { Name: "billing.api" });
+    await put(agent, "catalog/register", { Node: "far", Address: "10.0.0.9", Service: { Service: "db", Address: "127.0.0.1" } });
+    await finds(agent, ["billing.api"], /DNS no, passing yes/, /^CRITICAL \(service\): DNS cannot find billing\.api/m);
+    await finds(agent, ["db"], /^WARNING \(service\): .*loopback address of db on far/m);
+  });
+
+  it("`consul doctor` advises only what fits a failing check, and fills in the service's name", async (test) => {
+    const agent = await start(test);
+    await register(agent, "web", 80, "passing");
+    await put(agent, "agent/check/fail/service:web?note=broken");
+    await finds(agent, [skipping()], /See why: consul doctor web$/m);
+    await finds(agent, ["web"], /web is down.*\n {2}Fix what the failing checks above report\.$/m);
+  });
+
   it("`consul doctor SERVICE` reports a missing DNS token, a failed anti-entropy sync and a failed node", async (test) => {
     const server = await start(test, { args: ["-dev", "-node=server", acls("deny")] });
     const args = ["-node=app", "-bind=127.0.0.1", `-data-dir=${temporaryFolder()}`, acls("deny")];
@@ -531,9 +585,11 @@ describe("consul doctor SERVICE", () => {
     const { SecretID, AccessorID } = await put(server, "acl/token", { ServiceIdentities: [{ ServiceName: "web" }] });
     await register(client, "web-1", 1, "passing", SecretID);
     await finds(server, ["web", root], /web-1 on app: DNS no, passing yes\n {2}The agent's token for DNS/, /acl\.tokens\.dns/);
+    await finds(server, [root, skipping("agents")], /^CRITICAL \(dns\): .*no instance of web\.\n.*builtin\/dns/);
     await finds(server, ["web"], /no instance of web that this token may read/);
     await put(server, "agent/token/dns", { Token: managementSecret });
     assert.equal((await finds(server, ["web", root], /DNS yes/)).code, 0);
+    assert.doesNotMatch((await server.consul(["doctor", root])).stdout, /\(dns\)/);
 
     // The client agent still knows the token, but the servers refuse it.
     await server.request("DELETE", `/v1/acl/token/${AccessorID}`, "", { "X-Consul-Token": managementSecret });

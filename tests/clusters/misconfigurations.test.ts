@@ -453,22 +453,17 @@ const misconfigurations: readonly Misconfiguration[] = [
       return () => server.issueCertificate({ role: "server" });
     },
   })),
-];
-
-/**
- * This case adds a server to the cluster, so it must not run beside the others. A client agent
- * that learns of a new server can clear its connection warnings, which restarts their delays.
- */
-const serverWithClientCertificate: Misconfiguration = {
-  mistake: "the role of a server and a client's certificate",
-  code: "certificate-refused",
-  cause: /no connection to the server s\d/,
-  remedy: /-server/,
-  async start(machine) {
-    await machine.start({ server: true, read_replica: true });
-    return () => machine.issueCertificate({ role: "server" });
+  {
+    mistake: "the role of a server and a client's certificate",
+    code: "certificate-refused",
+    cause: /no connection to the server s\d/,
+    remedy: /-server/,
+    async start(machine) {
+      await machine.start({ server: true, read_replica: true });
+      return () => machine.issueCertificate({ role: "server" });
+    },
   },
-};
+];
 
 async function examine(test: TestContext, cluster: Cluster, { code, severity, cause, remedy, start }: Misconfiguration) {
   const machine = await Machine.prepare(test, cluster);
@@ -511,7 +506,6 @@ it("consul doctor names each misconfiguration of an agent in a secure cluster", 
     );
 
   await Promise.all(misconfigurations.map(runCase));
-  await runCase(serverWithClientCertificate);
 
   const critical = cluster.servers.flatMap(warningsIn).filter((line) => line.includes("[ERROR]"));
   assert.deepEqual(critical, [], "the mistakes of other agents cause no critical warning at the servers");

@@ -1,8 +1,8 @@
 /** docs/guides/troubleshooting.md has an entry for each warning, and quotes real error messages. */
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { readFileSync } from "node:fs";
 import { isPluginCode } from "../../core/warnings/warnings.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { builtInWarningCodes, readProductSource } from "../support/product-source.ts";
 
 const guide = readFileSync("docs/guides/troubleshooting.md", "utf8");
 const [warningEntries = "", errorEntries = ""] = guide.split("\n## Error messages\n");
@@ -10,19 +10,9 @@ const source = readProductSource();
 
 /** A heading of the form "### `text`" that is followed by a paragraph. */
 const entryPattern = /(?<=^### `).+(?=`\n\n[^#])/gm;
-/** The first field of a constant of the type `WarningType`. */
-const codePattern = /(?<=: WarningType = \{\s*code: ")[^"]+/g;
-
-function readProductSource(): string {
-  const files = ["core", "plugins", "adapters"].flatMap((folder) =>
-    readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => join(folder, name)),
-  );
-  const sources = files.filter((path) => path.endsWith(".ts") && !path.includes("node_modules"));
-  return sources.map((path) => readFileSync(path, "utf8")).join("\n");
-}
 
 describe("the troubleshooting guide", () => {
-  const codes = source.match(codePattern)!;
+  const codes = builtInWarningCodes();
 
   it("the troubleshooting guide has exactly one entry for each built-in warning code", () => {
     const documented = warningEntries.match(entryPattern)!.filter((code) => !isPluginCode(code));

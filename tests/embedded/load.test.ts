@@ -69,3 +69,12 @@ describe("tracing load", () => {
     );
   });
 });
+
+it("the log line of a slow request that found no leader has the error no-leader", async () => {
+  const lines: string[] = [];
+  const config = { bootstrap: false, bootstrap_expect: 3, performance: { rpc_hold_timeout: "1100ms" } };
+  await using agent = await createAgent({ log: (line) => void lines.push(line), config });
+  await agent.fetch(`/v1/session/renew/${crypto.randomUUID()}`, { method: "PUT" });
+  const line = await waitFor(async () => lines.find((one) => /Slow request.*renew/.test(one)), Boolean);
+  assert.match(line ?? "", / error=no-leader/);
+});

@@ -8,6 +8,7 @@ import { consulProtocolVersions } from "../../core/serf/config.ts";
 import { encodeTags } from "../../core/serf/wire.ts";
 import { encodeMessage } from "../../core/swim/wire.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { utf8 } from "../../core/values/bytes.ts";
 import { type Warning, Warnings } from "../../core/warnings/warnings.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -192,6 +193,12 @@ describe("an agent that cannot join", () => {
     ["another datacenter", () => ({ datacenter: "dc2" }), "wrong-datacenter", /'dc1'/],
     ["the node ID of a server", ([first]) => ({ node_id: first?.agent.nodeId }), "node-id-conflict", /conflicting node ID/],
     ["a join address that refuses", () => ({ retry_join: ["10.0.0.1:9"] }), "join-failing", /^Failed to join .*refused$/],
+    [
+      "the server port in retry_join",
+      () => ({ retry_join: ["10.0.0.1:8300"] }),
+      "join-port-wrong",
+      /^10.0.0.1:8300 has the server port/,
+    ],
   ];
   for (const [mistake, settingsFor, code, cause] of cases)
     for (const role of ["client agent", "server"])
@@ -417,6 +424,23 @@ describe("the server port", () => {
     assert.match((await cluster.expect(client, "servers-unreachable", 45 * second)).cause, /closed the connection/);
   });
 
+  simulated(
+    "a client agent keeps servers-unreachable when it learns of a server that it cannot reach either",
+    async (cluster) => {
+      await cluster.found();
+      const host = cluster.host();
+      cluster.dropsTcp = (from, { port }) => from === host.address && port === 8300;
+      const client = await cluster.start(host, "c1", { server: false });
+      const { since } = await cluster.expect(client, "servers-unreachable", 2 * minute);
+
+      await cluster.start(cluster.host(), "s4");
+      await sleep(cluster.world, 2 * minute);
+      assert.equal(client.agent.warnings.list()[0]?.since, since);
+      cluster.dropsTcp = () => false;
+      await cluster.expectCleared(client, minute);
+    },
+  );
+
   simulated("a client agent without TLS lists tls-mismatch after a server that it knows turns TLS on", async (cluster) => {
     const host = cluster.host();
     const server = { name: "s1", address: { host: host.address, port: 8300 } };
@@ -474,6 +498,13 @@ describe("leadership", () => {
     await cluster.start(cluster.host(), "s3", settings);
     await cluster.expectCleared(first, 5 * second);
     assert.deepEqual(cluster.loggedCodes(), ["bootstrap-waiting"]);
+  });
+
+  simulated("two of three new servers list bootstrap-waiting, although the third join address fails", async (cluster) => {
+    const hosts = [cluster.host(), cluster.host(), cluster.host()] as const;
+    const first = await cluster.start(hosts[0], "s1", { bootstrap_expect: 3 });
+    await cluster.start(hosts[1], "s2", { bootstrap_expect: 3 });
+    await cluster.expect(first, "bootstrap-waiting", 25 * second);
   });
 
   simulated("a server lists vote-refused if its only partner has lost its log", async (cluster) => {
@@ -544,6 +575,26 @@ describe("other datacenters", () => {
     await cluster.expect(server, "wan-join-failing", 75 * second);
     await cluster.start(cluster.host(), "s2", federated("dc2"));
     await cluster.expectCleared(server, 35 * second);
+  });
+
+  simulated("two servers whose WAN keys differ list wan-key-mismatch until the keyring is replaced", async (cluster) => {
+    const settings = { encrypt: "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=", ports: { serf_wan: 8302 } };
+    const first = await cluster.start(cluster.host(), "s1", { ...settings, bootstrap: true });
+    const other = await cluster.start(cluster.host(), "s2", settings);
+    const restartWithWanKey = async (key: string) => {
+      other.host.crash("process");
+      other.host.restart();
+      const storage = await other.host.disk.open();
+      await storage.files.put("serf/remote.keyring", utf8(JSON.stringify([key])));
+      await storage.close();
+      return cluster.restart(other, settings);
+    };
+
+    const restarted = await restartWithWanKey("AAAAAAAAAAAAAAAAAAAAAA==");
+    assert.match((await cluster.expect(restarted, "wan-key-mismatch", 30 * second)).cause, /of s1$/);
+    assert.match((await cluster.expectFinally(first, "wan-key-mismatch", 2 * minute)).cause, /of s2$/);
+    await restartWithWanKey(settings.encrypt);
+    await cluster.expectCleared(first, 10 * second);
   });
 
   simulated("a server with a wrong WAN address lists wan-gossip-unreachable", async (cluster) => {

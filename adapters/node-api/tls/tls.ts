@@ -65,6 +65,9 @@ export function createTls(clock: Clock, env = grantedEnvironment()): Tls {
   };
 }
 
+/** A server that closes the connection after this share of the timeout has timed out itself. */
+const lateCloseShare = 0.9;
+
 /** Resolves with a paused socket. Closes the stream if it rejects. */
 export async function handshake(
   clock: Clock,
@@ -86,6 +89,7 @@ export async function handshake(
   // A peer that closes its side during the handshake has given up. After the handshake it may do
   // so.
   dependencies.allowHalfOpen = false;
+  const begun = clock.monotonic();
   try {
     const socket = await withTimeout(
       pauseAwareClock(clock),
@@ -113,6 +117,11 @@ export async function handshake(
   } catch (error) {
     secured?.destroy();
     dependencies.destroy();
+    // If packets are lost, both sides time out, and the server may close the connection first.
+    const isLate = side === "client" && clock.monotonic() - begun >= handshakeTimeoutOf(options) * lateCloseShare;
+    if (isLate && /EOF|connection reset/.test(goErrorText(error)))
+      throw new AgentError("timeout", { message: "tls: handshake failed: i/o timeout", cause: error });
+
     const code = error instanceof AgentError ? error.code : "connection-closed";
     // All three runtimes read plain text as a record of an unknown version.
     const reason = /wrong.version.number/i.test(goErrorText(error)) ? "the other side does not speak TLS" : goErrorText(error);

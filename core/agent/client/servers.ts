@@ -71,6 +71,8 @@ export class ClientRpcStack {
   readonly #silence: SilenceDetector;
   readonly #writes: WriteMonitor;
   readonly #streams: Streams;
+  /** The last time that all servers had failed. It lasts until the count of responses changes. */
+  #outage: { readonly failures: readonly ConnectionFailure[]; readonly responseCount: number } | undefined;
 
   constructor(options: ClientRpcStackOptions) {
     const { streams, clock, random, logger, config, clusterSize, connections, metrics, rejectReason, onEmpty } = options;
@@ -210,7 +212,10 @@ export class ClientRpcStack {
   set(servers: readonly KnownServer[]): void {
     const before = this.#servers.size;
     this.#servers.set(servers);
-    if (this.#servers.size > before) this.store.views.stale.serverAdded();
+    if (this.#servers.size <= before) return;
+
+    this.store.views.stale.serverAdded();
+    if (this.#outage !== undefined) this.checkServers();
   }
 
   /** The number of servers that gossip names, or that still answer. */
@@ -223,8 +228,20 @@ export class ClientRpcStack {
     return this.#servers.offline;
   }
 
-  /** Why each server cannot be reached. Empty unless all have failed since the last response. */
+  /**
+   * Why each server cannot be reached. Empty until all have failed since the last response. Only a
+   * response empties it again, because a new server may be just as unreachable.
+   */
   connectionFailures(): readonly ConnectionFailure[] {
+    const { responseCount } = this.#client;
+    const failures = this.#failuresOfAllServers();
+    if (failures.length > 0) this.#outage = { failures, responseCount };
+    else if (this.#servers.size === 0 || this.#outage?.responseCount !== responseCount) this.#outage = undefined;
+    return this.#outage?.failures ?? [];
+  }
+
+  /** Empty if a server has not failed since the last response. */
+  #failuresOfAllServers(): readonly ConnectionFailure[] {
     const failures: ConnectionFailure[] = [];
     for (const server of this.#servers.all().slice(0, candidatesMax)) {
       const error = this.#client.failureOf(server.address);

@@ -8,7 +8,10 @@
 import type { Member } from "../../api/cluster.ts";
 import { messageOf } from "../../errors/errors.ts";
 import { type Clock, formatAddress, type Logger, type Timer } from "../../ports/mod.ts";
+import { decryptFailedMessage } from "../../swim/packets.ts";
 import type { Millis } from "../../types/ids.ts";
+import type { Problem } from "../../warnings/group.ts";
+import { wanKeyMismatch } from "../../warnings/network.ts";
 import { serversAmong } from "./servers.ts";
 
 export interface FloodJoinOptions {
@@ -31,6 +34,8 @@ export class FloodJoin {
   /** True if something changed since the current round began. */
   #again = false;
   #stopped = false;
+  /** The servers that had a different gossip key in the last round. */
+  #withOtherKey: ReadonlySet<string> = new Set();
 
   constructor(options: FloodJoinOptions) {
     this.#options = options;
@@ -47,6 +52,16 @@ export class FloodJoin {
     if (!this.#running) void this.#run(); // never rejects
   }
 
+  /** Only a wrong key is a problem. A single datacenter works with its WAN port closed. */
+  problems(): readonly Problem[] {
+    if (this.#withOtherKey.size === 0) return [];
+
+    // The other server may have joined this one since the last round.
+    const names = this.#missing().flatMap(({ name }) => (this.#withOtherKey.has(name) ? [name] : []));
+    if (names.length === 0) return [];
+    return [{ type: wanKeyMismatch, cause: `This server cannot decrypt the WAN gossip of ${names.sort().join(", ")}` }];
+  }
+
   stop(): void {
     this.#stopped = true;
     this.#timer?.cancel();
@@ -57,7 +72,12 @@ export class FloodJoin {
     this.#timer?.cancel();
     while (this.#again && !this.#stopped) {
       this.#again = false;
-      for (const missing of this.#missing()) await this.#join(missing);
+      const withOtherKey = new Set<string>();
+      for (const missing of this.#missing()) {
+        const error = await this.#join(missing);
+        if (error?.includes(decryptFailedMessage)) withOtherKey.add(missing.name);
+      }
+      this.#withOtherKey = withOtherKey;
     }
     this.#running = false;
     if (!this.#stopped) this.#timer = this.#options.clock.after(floodInterval, () => this.look());
@@ -80,14 +100,17 @@ export class FloodJoin {
     });
   }
 
-  async #join({ name, address }: { readonly name: string; readonly address: string }): Promise<void> {
+  /** Returns the error message if the join fails. */
+  async #join({ name, address }: { readonly name: string; readonly address: string }): Promise<string | undefined> {
     const { join, logger } = this.#options;
-    if (this.#stopped) return;
+    if (this.#stopped) return undefined;
     try {
       await join(address);
       logger.log("debug", "Successfully performed flood-join for server at address", { server: name, address });
+      return undefined;
     } catch (error) {
       logger.log("debug", "Failed to flood-join server at address", { server: name, address, error: messageOf(error) });
+      return messageOf(error);
     }
   }
 }

@@ -31,6 +31,7 @@ import type { Coordinate } from "../../types/coordinate.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import { type Bytes, emptyBytes, text, utf8 } from "../../values/bytes.ts";
+import type { Problem } from "../../warnings/group.ts";
 import { FloodJoin } from "./flood-join.ts";
 import { indexKeysOf, serverKey } from "./index-keys.ts";
 import { type Keyrings, openKeyrings } from "./keyring-files.ts";
@@ -274,6 +275,11 @@ export class Members {
   emitMetrics(): void {
     this.#lan?.emitMetrics();
     this.#wan?.emitMetrics();
+  }
+
+  /** The problems of joining this datacenter's servers to the WAN pool. */
+  wanProblems(): readonly Problem[] {
+    return this.#flood?.problems() ?? [];
   }
 
   /** The groups `serf_lan` and `serf_wan` of `consul info`. */

@@ -289,14 +289,15 @@ export class ConfiguredJoins {
   problems(): readonly Problem[] {
     const { config, cluster } = this.#options;
     const discovered = this.discoveries.latest.filter(({ pool }) => pool === "lan");
-    const isOutage = config.server && cluster.leader() === "" && cluster.peers().length > 0;
     const errors = this.#joins.lan.currentErrors();
 
     // This runs once a second, so `hasPeers`, which scans all members, is called only if needed.
     if (errors.length === 0) this.#hadPeersDespiteErrors = false;
     else this.#hadPeersDespiteErrors ||= hasPeers("lan", this.#options);
 
-    const lan = lanJoinProblems({ errors, discovered, isOutage, hasPeers: this.#hadPeersDespiteErrors });
+    const isLeaderless = errors.length > 0 && config.server && cluster.leader() === "";
+    const awaitsLeader = isLeaderless && (cluster.peers().length > 0 || otherVoters(this.#options).length > 0);
+    const lan = lanJoinProblems({ config, errors, discovered, awaitsLeader, hasPeers: this.#hadPeersDespiteErrors });
     return [...lan, ...wanJoinProblems(this.#joins.wan.currentErrors())];
   }
 
@@ -322,16 +323,19 @@ export class ConfiguredJoins {
  * bootstrap a cluster; in the WAN pool, each other datacenter needs a live server.
  */
 function hasPeers(pool: PoolKind, { config, cluster }: Pick<ConfiguredJoinsOptions, "config" | "cluster">): boolean {
-  const { datacenter, nodeName, server, bootstrapExpect } = config;
-  const members = cluster.members(pool, serverKey);
+  const { datacenter, server, bootstrapExpect } = config;
   if (pool === "wan") {
-    const remote = members.filter(({ tags }) => tags["dc"] !== datacenter);
+    const remote = cluster.members(pool, serverKey).filter(({ tags }) => tags["dc"] !== datacenter);
     const reachable = new Set(remote.filter(({ status }) => status === "alive").map(({ tags }) => tags["dc"]));
     return reachable.size > 0 && remote.every(({ tags }) => reachable.has(tags["dc"]));
   }
-  const others = potentialVoters(members, datacenter).filter(({ name }) => name !== nodeName);
+  const others = otherVoters({ config, cluster });
   if (others.length === 0) return false;
   return !server || cluster.leader() !== "" || others.length + 1 >= bootstrapExpect;
+}
+
+function otherVoters({ config, cluster }: Pick<ConfiguredJoinsOptions, "config" | "cluster">) {
+  return potentialVoters(cluster.members("lan", serverKey), config.datacenter).filter(({ name }) => name !== config.nodeName);
 }
 
 interface JoinOnceOptions {

@@ -302,12 +302,12 @@ class Server implements Role {
   }
 
   updateWarnings(): void {
-    const { gossipWarnings, peerWarnings, datacenters } = this.#components;
+    const { gossipWarnings, peerWarnings, datacenters, members } = this.#components;
     gossipWarnings.update();
     updateRaftWarnings(this.#options.warnings, this.#components);
     if (this.#isLeaving) peerWarnings.clear();
     else peerWarnings.update();
-    this.#datacenterWarnings.set(datacenters.checkReachability());
+    this.#datacenterWarnings.set([...members.wanProblems(), ...datacenters.checkReachability()]);
   }
 
   stats(): Readonly<Record<string, StringMap>> {

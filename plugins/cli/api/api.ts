@@ -185,7 +185,7 @@ const noAgent =
   /^dial .*(?:connection refused|no such file or directory|no such host|no route to host|unreachable|time(?:d )?out)$/;
 
 export const noAgentAdvice =
-  "\nNo agent answers there. Start one (consul agent -dev), or give its address with -http-addr or CONSUL_HTTP_ADDR.";
+  "\nNo agent answers there. Check -http-addr or CONSUL_HTTP_ADDR, and that the agent runs. By default, it accepts only local connections.";
 
 /** A further line for a connection that has failed, or "". */
 function remedyFor(reason: string, tls: ClientSettings["tls"]): string {

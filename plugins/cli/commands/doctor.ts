@@ -18,15 +18,15 @@ export const command = defineCommand({
   usage: "consul doctor [options] [SERVICE]",
   description: `
 Reports problems with this agent and the cluster, and how to fix them. It lists the warnings of the agents, and checks the
-quorum, members, ports, releases, clocks, ACLs, TLS, gossip encryption, backups and services. With SERVICE, it explains for
-each instance why DNS and health queries do or do not return it. The command is read-only, and also works with Consul.
+quorum, members, ports, releases, clocks, ACLs, TLS, gossip encryption, backups, services and DNS. With SERVICE, it explains
+for each instance why DNS and health queries do or do not return it. It is read-only, and also works with Consul.
 
 Exits with 0 if it finds no problems, with 2 if it has findings, and with 1 if the agent does not respond. With ACLs, use a
 token with the policy builtin/global-read-only.`,
   examples: [
     { purpose: "Check the cluster", line: "consul doctor" },
     { purpose: "Find out why an instance of web is missing from DNS", line: "consul doctor web" },
-    { purpose: "Check a test cluster from a script", line: "consul doctor -skip=acl,tls,gossip,backup -format=json" },
+    { purpose: "Check a test cluster from a script", line: "consul doctor -skip=acl,tls,gossip -format=json" },
   ],
   flagsAnywhere: true,
   flags: {
@@ -65,15 +65,17 @@ interface Scope {
 async function examine(agent: AgentReader, report: Report, { service, skipped }: Scope): Promise<void> {
   await reportWarnings(agent, report, { skipped, onlyCritical: service !== undefined });
 
-  // In these two cases, every other check would only report a consequence.
+  // In these cases, every other check would only report a consequence.
+  if (agent.isAtConnectionLimit) return;
   if (await agent.cannotCheckToken()) return explainUncheckedToken(agent, report);
   if (isCutOff(await agent.warnings())) {
     report.unchecked.push("The rest of the cluster, because this agent cannot reach it. Run consul doctor at a server.");
     return;
   }
 
-  if (service === undefined) await checkCluster(agent, report, skipped);
-  else await diagnoseService(agent, report, service);
+  if (service !== undefined) await diagnoseService(agent, report, service);
+  else if (await agent.lacksToken()) await checkLeader(agent, report);
+  else await checkCluster(agent, report, skipped);
 }
 
 async function explainUncheckedToken(agent: AgentReader, report: Report): Promise<void> {
@@ -87,5 +89,7 @@ async function explainUncheckedToken(agent: AgentReader, report: Report): Promis
     );
 
   report.unchecked.push("Everything that needs a token, because the agent cannot check tokens without a leader.");
-  report.notes.push("For the details, read the agent's log, or give this agent's token acl.tokens.agent_recovery if it has one.");
+  report.notes.push(
+    "The agent's log has the details. If acl.tokens.agent_recovery is set, you can also run this command with that token.",
+  );
 }

@@ -17,7 +17,7 @@ the node that overloads them, and then against that node's agent. With ACLs, the
 node:read, and token descriptions acl:read.`,
   examples: [
     { purpose: "See who calls the local agent", line: "consul top" },
-    { purpose: "Find the node that causes the load on a server", line: "consul top -http-addr=10.0.0.1:8500" },
+    { purpose: "Get the same numbers for a script", line: "consul top -format=json" },
   ],
   flags: {
     format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "Tables, or JSON as in the HTTP API." },

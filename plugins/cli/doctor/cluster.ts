@@ -1,8 +1,7 @@
 /** The checks of a cluster. The web UI decides by the same rules. */
 import { behindAfter } from "../../../core/api/store.ts";
 import { parseDuration } from "../../../core/go/duration.ts";
-import type { HttpClientResponse } from "../../../core/ports/http.ts";
-import { type Address, formatAddress } from "../../../core/ports/net.ts";
+import { formatAddress } from "../../../core/ports/net.ts";
 import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { procedures } from "../../../core/warnings/procedures.ts";
@@ -17,20 +16,22 @@ import {
   type SnapshotSchedule,
 } from "../../ui/extension.ts";
 import { isPortOpen } from "../port-probe.ts";
+import { dns } from "./dns-token.ts";
 import { services } from "./health.ts";
 import { agents } from "./other-agents.ts";
 import { type AgentReader, tokenRequiredHint } from "./reader.ts";
-import { durationText, formatNames, type Report, sanitizeText } from "./report.ts";
+import { commandArgument, durationText, formatNames, type Report, sanitizeText } from "./report.ts";
 import { reportsNoLeader } from "./warnings.ts";
 
 type Check = (agent: AgentReader, report: Report, skipped: readonly string[]) => Promise<void>;
 
-export const clusterChecks = { quorum, members, agents, ports, releases, clock, acl, tls, gossip, backup, services };
+export const clusterChecks = { quorum, members, agents, ports, releases, clock, acl, tls, gossip, backup, services, dns };
 
 /** Ports are tried at so many members, servers first. */
 const probedMembersMax = 64;
 const probesAtOnceMax = 32;
-const clockTimeout: Millis = 3000;
+const autopilotPath = "/v1/operator/autopilot/health";
+const raftConfigurationPath = "/v1/operator/raft/configuration";
 /** Tokens, certificates and join codes expire by the clock. NTP keeps it within much less. */
 const skewMax: Millis = 2000;
 
@@ -43,13 +44,13 @@ export async function checkCluster(agent: AgentReader, report: Report, skipped: 
 /** Says what the run cannot see. Several checks need all members, so `-skip` does not apply. */
 async function visibility(agent: AgentReader, report: Report): Promise<void> {
   const self = await agent.self();
-  if (self)
-    report.notes.push(`The settings of ACLs, TLS and gossip are those of the agent ${sanitizeText(self.Config.NodeName)}.`);
+  if (self?.DebugConfig.DevMode)
+    report.notes.push("This is a dev agent, so it needs no ACLs, TLS, gossip encryption or backups.");
   const seen = (await agent.read<Member[]>("/v1/agent/members"))?.length;
   // Consul 1.8 does not mark a filtered answer, and no agent does for the anonymous token.
   const isShort = self?.DebugConfig.ACLsEnabled && seen !== undefined && seen < Number(self.Stats.serf_lan?.members);
   if (seen === 0 || isShort || agent.filtered.has("/v1/agent/members"))
-    report.warning("token", "ACLs hide members.", tokenRequiredHint);
+    report.warning("token", "The token may not read all members, so some were not checked.", tokenRequiredHint);
 }
 
 const readMembers = async (agent: AgentReader) => (await agent.read<(Member & { Port: number })[]>("/v1/agent/members")) ?? [];
@@ -63,9 +64,9 @@ const restartFix = `Start the failed servers again, with their data directories.
 
 async function quorum(agent: AgentReader, report: Report): Promise<void> {
   const members = await readMembers(agent);
-  const peers = (await agent.read<{ Servers: Peer[] | null }>("/v1/operator/raft/configuration"))?.Servers;
+  const peers = (await agent.read<{ Servers: Peer[] | null }>(raftConfigurationPath))?.Servers;
   const hasLeader = peers?.some(({ Leader }) => Leader);
-  const autopilot = hasLeader ? await agent.read<AutopilotHealthResponse>("/v1/operator/autopilot/health", {}) : undefined;
+  const autopilot = hasLeader ? await agent.read<AutopilotHealthResponse>(autopilotPath, {}) : undefined;
   const health = clusterHealth({ peers: peers === null ? [] : peers, autopilot: autopilot ?? undefined, members });
   const voters = describeVoters(health);
 
@@ -78,7 +79,11 @@ async function quorum(agent: AgentReader, report: Report): Promise<void> {
       report.critical("quorum", `The agent cannot reach enough servers. ${voters}`, gossipFix(health) ?? restartFix);
       return;
     case "atRisk":
-      report.critical("quorum", `The cluster cannot lose another server. ${voters}`, gossipFix(health) ?? serverFix(health));
+      report.critical(
+        "quorum",
+        `One more server failure will stop the cluster. ${voters}`,
+        gossipFix(health) ?? serverFix(health),
+      );
       return;
     case "degraded":
       report.warning("quorum", `A server is not healthy. ${voters}`, gossipFix(health) ?? serverFix(health));
@@ -142,7 +147,7 @@ function gossipFix({ servers }: ClusterHealth): string | undefined {
 function serverFix(health: ClusterHealth): string {
   const allRun = serversInState(health, "failed").length === 0 && health.voters >= 3;
   if (allRun && serversInState(health, "unhealthy").length > 0)
-    return "An unhealthy server is running. Unless it has just started, check its log, its disk and its network.";
+    return `Run consul doctor at ${formatNames(serversInState(health, "unhealthy"))}, and check the log, the disk and the network there. A server that has just started needs a moment to catch up.`;
   return "Start the missing server again, or add a new one. Keep an odd number of at least three.";
 }
 
@@ -154,7 +159,12 @@ async function explainUnknownQuorum(agent: AgentReader, report: Report): Promise
     return;
   }
   if ((await agent.leader()) === "") return checkLeader(agent, report);
-  report.warning("quorum", "The failure tolerance is unknown.", "Fix the other problems, or try again after the election.");
+  if (agent.wasRefused(raftConfigurationPath) || agent.wasRefused(autopilotPath)) return;
+  report.warning(
+    "quorum",
+    "The leader does not report the health of the servers.",
+    "If it was just elected, try again in a few seconds.",
+  );
 }
 
 /** The only check of the cluster that needs no token. */
@@ -167,11 +177,18 @@ export async function checkLeader(agent: AgentReader, report: Report): Promise<v
   );
 }
 
+/** Client agents come and go with their machines. The check of the services reports the effects. */
 async function members(agent: AgentReader, report: Report): Promise<void> {
-  const failed = failedMembers(await readMembers(agent));
-  if (failed.length === 0) return;
-  const fix = "Start them, or check the network and gossip key. Remove one that is gone for good: consul force-leave -prune NAME";
-  report.warning("members", `Members have failed: ${formatNames(failed)}.`, fix);
+  const all = await readMembers(agent);
+  const servers = failedMembers(all.filter(isServer));
+  const clients = failedMembers(all.filter((member) => !isServer(member)));
+  const removal = (names: readonly string[]) =>
+    `Remove one that is gone for good: consul force-leave -prune ${commandArgument(names.length === 1 ? names[0] : undefined)}`;
+
+  if (clients.length > 0) report.notes.push(`Client agents have failed: ${formatNames(clients)}. ${removal(clients)}`);
+  if (servers.length === 0) return;
+  const fix = `Start them, or check the network and gossip key. ${removal(servers)}`;
+  report.warning("members", `Servers have failed: ${formatNames(servers)}.`, fix);
 }
 
 async function ports(agent: AgentReader, report: Report): Promise<void> {
@@ -202,52 +219,39 @@ async function releases(agent: AgentReader, report: Report): Promise<void> {
     const names = alive.filter((member) => memberVersionText(member) === release).map(({ Name }) => Name);
     return `${/^\d/.test(release ?? "") ? "Consul " : ""}${sanitizeText(release ?? "an unknown one")} (${formatNames(names)})`;
   });
-  report.warning(
-    "releases",
-    `Agents run different releases: ${groups.sort().join("; ")}.`,
-    `Finish the upgrade, one agent at a time: ${procedures.upgrade}`,
-  );
+  const problem = `Agents run different releases: ${groups.sort().join("; ")}.`;
+  // Client agents may stay on Consul or on an earlier release.
+  const serverReleases = new Set(alive.filter(isServer).map(memberVersionText));
+  if (serverReleases.size > 1)
+    report.warning("releases", problem, `Finish the upgrade, one agent at a time: ${procedures.upgrade}`);
+  else report.notes.push(problem);
 }
 
-/** Compares the header Date with this machine's clock. The other servers get no token. */
+/** Compares the agent's header Date with this machine's clock. */
 async function clock(agent: AgentReader, report: Report): Promise<void> {
-  const { clock, httpClient } = agent.context;
-  const self = await agent.self();
-  const compare = async (name: string, send: () => Promise<HttpClientResponse>): Promise<string[]> => {
-    const begun = clock.wall();
-    const date = Date.parse((await send().catch(() => undefined))?.headers["date"] ?? "");
-    // The header has whole seconds, and was made at some time during the request.
-    const ahead = date - clock.wall();
-    const behind = begun - (date + 1000);
-    if (Math.max(ahead, behind) > skewMax) {
-      const problem = `The clock of ${sanitizeText(name)} is ${ahead > 0 ? `${durationText(ahead)} ahead of` : `${durationText(behind)} behind`} this machine's.`;
-      report.warning("clock", problem, "Synchronize both with NTP. The expiry of tokens and certificates depends on the clock.");
-    }
-    return Number.isNaN(date) ? [name] : [];
-  };
-  const requestWithoutToken = (address: Address) => () =>
-    httpClient.request({
-      method: "GET",
-      url: `http://${formatAddress(address)}/v1/status/leader`,
-      timeout: clockTimeout,
-      withoutProxy: true,
-      redirectsMax: 0,
-      responseBytesMax: 1024,
-    });
-  const port = self?.DebugConfig.HTTPPort ?? 8500;
-  const others = (await aliveMembers(agent)).filter((member) => isServer(member) && member.Addr !== self?.Member.Addr);
-  const silent = await Promise.all([
-    compare(self?.Config.NodeName ?? "the agent", () => agent.send("/v1/status/peers", { stale: "" })),
-    ...others.slice(0, probesAtOnceMax).map(({ Name, Addr }) => compare(Name, requestWithoutToken({ host: Addr, port }))),
-  ]);
-  if (silent.flat().length > 0)
-    report.unchecked.push(`The clock of ${formatNames(silent.flat())}, because no HTTP port answers. Run consul doctor there.`);
+  const { clock } = agent.context;
+  const name = sanitizeText((await agent.self())?.Config.NodeName ?? "the agent");
+  const begun = clock.wall();
+  const response = await agent.send("/v1/status/peers", { stale: "" }).catch(() => undefined);
+  const date = Date.parse(response?.headers["date"] ?? "");
+  if (Number.isNaN(date)) {
+    report.unchecked.push(`The clock of ${name}, because the agent did not send its time.`);
+    return;
+  }
+
+  // The header has whole seconds, and was made at some time during the request.
+  const ahead = date - clock.wall();
+  const behind = begun - (date + 1000);
+  if (Math.max(ahead, behind) <= skewMax) return;
+  const skew = ahead > 0 ? `${durationText(ahead)} ahead of` : `${durationText(behind)} behind`;
+  const fix = "Synchronize both with NTP. The expiry of tokens and certificates depends on the clock.";
+  report.warning("clock", `The clock of ${name} is ${skew} this machine's.`, fix);
 }
 
 async function acl(agent: AgentReader, report: Report): Promise<void> {
   const config = (await agent.self())?.DebugConfig;
   const fix = `Give all agents and applications tokens before you deny by default, or their requests fail. Follow the steps in ${procedures.enableAcls}`;
-  if (config === undefined) return;
+  if (config === undefined || (config.DevMode && !config.ACLsEnabled)) return;
   if (!config.ACLsEnabled) report.warning("acl", "ACLs are off, so anyone who reaches an agent can change everything.", fix);
   else if ((config.ACLResolverSettings ?? config).ACLDefaultPolicy !== "deny")
     report.warning("acl", "ACLs allow by default, so requests without a token can change keys and services.", fix);
@@ -258,6 +262,7 @@ async function tls(agent: AgentReader, report: Report): Promise<void> {
   if (!self) return;
   const { TLS, VerifyIncomingRPC, ...older } = self.DebugConfig;
   const { VerifyOutgoing, VerifyIncoming } = TLS?.InternalRPC ?? older;
+  if (self.DebugConfig.DevMode && !VerifyOutgoing) return;
   const fix = `Enable TLS in three rounds, because a server that requires it cuts off the agents without it. Follow the steps in ${procedures.enableTls}`;
   if (!VerifyOutgoing) report.warning("tls", "TLS is off, so tokens and data cross the network unencrypted.", fix);
   else if (self.Config.Server && !VerifyIncoming && !VerifyIncomingRPC)
@@ -266,13 +271,17 @@ async function tls(agent: AgentReader, report: Report): Promise<void> {
 
 async function gossip(agent: AgentReader, report: Report): Promise<void> {
   const self = await agent.self();
-  if (!self || self.Stats.serf_lan?.encrypted === "true") return;
+  if (!self || self.DebugConfig.DevMode || self.Stats.serf_lan?.encrypted === "true") return;
   const fix = `Add a key in three rounds of restarts, because setting only encrypt splits a running cluster. Follow the steps in ${procedures.encryptGossip}`;
   report.warning("gossip", "Gossip is not encrypted, so anyone who reaches an agent can join.", fix);
 }
 
-/** Snapshots that fail or are overdue are a warning of the leader. */
+/**
+ * Snapshots that fail or are overdue are a warning of the leader. A missing schedule is only a
+ * note, because another program may save the backups.
+ */
 async function backup(agent: AgentReader, report: Report): Promise<void> {
+  if ((await agent.self())?.DebugConfig.DevMode) return;
   if ((await agent.leader()) === "") {
     report.unchecked.push("Scheduled snapshots, because there is no leader. None is saved until there is one.");
     return;
@@ -283,6 +292,8 @@ async function backup(agent: AgentReader, report: Report): Promise<void> {
   if (!schedule) return;
 
   if (!schedule.Enabled)
-    report.warning("backup", "No snapshots are scheduled.", "Set snapshot_schedule on the servers, or pass -skip=backup.");
+    report.notes.push(
+      "No snapshots are scheduled. Unless you save backups in another way, set snapshot_schedule on the servers.",
+    );
   else if (schedule.LastSuccess === null) report.notes.push("The first scheduled snapshot is not saved yet.");
 }

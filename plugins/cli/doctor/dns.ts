@@ -10,6 +10,7 @@ import type { Bytes } from "../../../core/values/bytes.ts";
 import type { AgentReader } from "./reader.ts";
 
 export interface DnsAnswer {
+  readonly isEmpty: boolean;
   /** Undefined if the instance is not in an answer that was too long to be whole. */
   has(instance: { readonly node: string; readonly addresses: readonly string[]; readonly port: number }): boolean | undefined;
 }
@@ -22,6 +23,11 @@ const noSuchName = 3;
 /** An agent may leave out records of a longer answer without marking it as truncated. */
 const wholeAnswerMax = 500;
 
+export const dnsTokenFix =
+  "Create a token with `consul acl token create -templated-policy=builtin/dns`, and set it as this agent's acl.tokens.dns, or with `consul acl set-agent-token dns SECRET`.";
+
+export const isDnsLabel = (name: string): boolean => /^[\w-]{1,63}$/.test(name);
+
 /** The agent's DNS was asked, and has failed. */
 export class DnsFailure extends Error {}
 
@@ -30,7 +36,7 @@ export async function lookUpService(agent: AgentReader, name: string): Promise<D
   const config = (await agent.self())?.DebugConfig;
   if (config === undefined) throw new Error("the DNS port is unknown without agent:read.");
   const domain = (config.DNSDomain ?? "consul").replace(/\.$/, "");
-  const query = /^[\w-]+$/.test(name) ? encodeDnsQuery(`${name}.service.${domain}`, dnsRecordTypes.SRV) : undefined;
+  const query = isDnsLabel(name) ? encodeDnsQuery(`${name}.service.${domain}`, dnsRecordTypes.SRV) : undefined;
   if (query === undefined) throw new Error("the name of the service is not a valid DNS label.");
   const to = dnsAddress(agent, config.DNSAddrs ?? []);
   const isReply = (reply: Bytes): boolean => reply.length >= headerBytes;
@@ -44,6 +50,7 @@ export async function lookUpService(agent: AgentReader, name: string): Promise<D
   const addresses = new Map(extras.flatMap((record) => (record.kind === "address" ? [[record.name, record.address]] : [])));
   const isWhole = (flags & truncatedFlag) === 0 && answers.length < wholeAnswerMax;
   return {
+    isEmpty: answers.length === 0,
     has({ node, addresses: known, port }) {
       const wanted = known.map((address) => {
         const ip = parseUnmappedIp(address);

@@ -3,19 +3,21 @@ import { awaitsFirstResult, type NodeContents, rateServices, type ServicesByStat
 import { finish } from "../../../core/limits/steps.ts";
 import { NameMap } from "../../../core/values/names.ts";
 import { type AgentReader, tokenRequiredHint } from "./reader.ts";
-import { durationText, formatNames, type Report, sanitizeText } from "./report.ts";
+import { commandArgument, durationText, formatNames, type Report, sanitizeText } from "./report.ts";
 
 const nodesPath = "/v1/internal/ui/nodes";
 
 export async function services(agent: AgentReader, report: Report): Promise<void> {
   const { rated, outages } = await readServiceHealth(agent);
   for (const outage of outages) reportOutage(agent, report, "services", outage);
-  if (agent.filtered.has(nodesPath)) report.warning("token", "ACLs hide services or nodes.", tokenRequiredHint);
+  if (agent.filtered.has(nodesPath))
+    report.warning("token", "The token may not read all services and nodes, so some were not checked.", tokenRequiredHint);
   for (const state of ["down", "degraded"] as const) {
     // The check of the quorum reports the servers.
     const names = rated[state].map(([name]) => name).filter((name) => name !== "consul" && !outages.has(name));
     const problem = `${formatNames(names)} ${names.length === 1 ? "is" : "are"} ${state}.`;
-    if (names.length > 0) report[state === "down" ? "critical" : "warning"]("services", problem, "See why: consul doctor NAME");
+    const fix = `See why${names.length > 1 ? ", for example" : ""}: consul doctor ${commandArgument(names.toSorted()[0])}`;
+    if (names.length > 0) report[state === "down" ? "critical" : "warning"]("services", problem, fix);
   }
 }
 
@@ -40,7 +42,6 @@ export async function readServiceHealth(agent: AgentReader): Promise<{ rated: Se
 
 export function reportOutage(agent: AgentReader, report: Report, check: string, [name, since]: [string, string]): void {
   const age = durationText(agent.context.clock.wall() - Date.parse(since));
-  // People paste the command into a shell.
-  const fix = `Start it again. If it is gone for good: consul services dismiss ${/^\w[\w.-]*$/.test(name) ? name : "NAME"}`;
+  const fix = `Start it again. If it is gone for good: consul services dismiss ${commandArgument(name)}`;
   report.critical(check, `${sanitizeText(name)} is down: its last instance failed ${age} ago, and was removed.`, fix);
 }

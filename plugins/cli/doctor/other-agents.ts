@@ -2,7 +2,7 @@
 import { noLeader } from "../../../core/warnings/network.ts";
 import { type GroupedWarning, groupWarnings, type MemberWarnings } from "../../ui/extension.ts";
 import { type AgentReader, memberWarningsPath } from "./reader.ts";
-import { formatNames, type Report, sanitizeLongText, sanitizeText } from "./report.ts";
+import { formatCause, formatNames, formatRemedy, type Report, sanitizeLongText, sanitizeText } from "./report.ts";
 import { reportsNoLeader } from "./warnings.ts";
 
 const causesMax = 3;
@@ -18,11 +18,12 @@ export async function agents(agent: AgentReader, report: Report, skipped: readon
   if (!response) return;
 
   const knowsNoLeader = reportsNoLeader(await agent.warnings());
+  const datacenter = (await agent.self())?.Config.Datacenter;
   for (const group of groupWarnings(response.Nodes.filter(({ Local }) => !Local))) {
     // -skip keeps a warning that hides others, because they would disappear with it.
     const isAccepted = skipped.includes(group.code) && !group.hidesOthers && group.outOfDateNodes.length === 0;
     const isRepetition = knowsNoLeader && group.code === noLeader.code;
-    if (!isAccepted && !isRepetition) reportGroup(report, group);
+    if (!isAccepted && !isRepetition) reportGroup(report, group, datacenter);
   }
 
   if (response.Nodes.some(({ Local, OutOfDateReason }) => Local && OutOfDateReason !== ""))
@@ -30,18 +31,17 @@ export async function agents(agent: AgentReader, report: Report, skipped: readon
   reportGaps(report, response);
 }
 
-function reportGroup(report: Report, group: GroupedWarning): void {
+function reportGroup(report: Report, group: GroupedWarning, datacenter: string | undefined): void {
   const { code, summary, remedy, nodes, outOfDateNodes, causes } = group;
   const shownCauses = causes.slice(0, causesMax);
-  const sentences = [
-    `At ${formatNames(nodes)}: ${sanitizeLongText(summary)}`,
-    ...shownCauses.map(({ node, cause }) => `${nodes.length > 1 ? `[${sanitizeText(node)}] ` : ""}${sanitizeLongText(cause)}`),
-  ];
+  const causeLines = shownCauses.flatMap(({ node, cause }) => formatCause(cause, `Cause at ${sanitizeText(node)}`));
+  const sentences = [`At ${formatNames(nodes)}: ${sanitizeLongText(summary)}`];
   if (outOfDateNodes.length > 0) sentences.unshift(`The health data of ${formatNames(outOfDateNodes)} is out of date.`);
 
   const hasAllCauses = nodes.every((name) => shownCauses.some(({ node }) => node === name));
-  const fix = `${sanitizeLongText(remedy)}${hasAllCauses ? "" : " For the details, run consul doctor there."}`;
-  report[group.isCritical ? "critical" : "warning"](sanitizeText(code), sentences.join(" "), fix);
+  const advice = formatRemedy(remedy, { node: nodes.length === 1 ? nodes[0] : undefined, datacenter });
+  const fix = `${advice}${hasAllCauses ? "" : " For the details, run consul doctor there."}`;
+  report[group.isCritical ? "critical" : "warning"](sanitizeText(code), [sentences.join(" "), ...causeLines].join("\n"), fix);
 }
 
 /** Lists the nodes as not checked. A finding would make `doctor` fail after each server restart. */

@@ -10,6 +10,7 @@ import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { text } from "../../../core/values/bytes.ts";
+import { limitReached } from "../../../core/warnings/resources.ts";
 import type { AgentWarning } from "../../ui/extension.ts";
 import { type Api, unexpectedResponseError } from "../api/api.ts";
 import type { ClientSettings } from "../client-settings.ts";
@@ -25,6 +26,8 @@ const selfPath = "/v1/agent/self";
 const leaderPath = "/v1/status/leader";
 /** An error with one of these texts says nothing about the request or its token. */
 const outageTexts = [uncheckedTokenPrefix, noLeader().message, noKnownServersMessage, dialPrefix];
+/** Consul has the same text. */
+const connectionLimitText = "too many concurrent connections";
 /** Consul lacks these. Every agent has all other paths. */
 const optionalPaths = [
   warningsPath,
@@ -37,7 +40,6 @@ const optionalPaths = [
 /** The parts of /v1/agent/self that are used. Consul 1.12 moved the settings of TLS. */
 export interface AgentSelfResponse {
   readonly Config: { readonly NodeName: string; readonly Datacenter: string; readonly Server: boolean };
-  readonly Member: { readonly Addr: string };
   readonly Stats: {
     readonly serf_lan?: { readonly encrypted?: string; readonly members?: string };
   };
@@ -48,7 +50,7 @@ export interface AgentSelfResponse {
     readonly DNSAddrs?: readonly string[] | null;
     readonly DNSDomain?: string;
     readonly DNSOnlyPassing?: boolean;
-    readonly HTTPPort?: number;
+    readonly DevMode?: boolean;
     readonly VerifyIncoming?: boolean;
     readonly VerifyIncomingRPC?: boolean;
     readonly VerifyOutgoing?: boolean;
@@ -72,6 +74,7 @@ export class AgentReader {
   readonly #responses = new Map<string, Promise<HttpClientResponse>>();
   readonly #outageFailures: Failures = new Map();
   readonly #denials: Failures = new Map();
+  readonly #connectionRefusals: Failures = new Map();
   readonly #otherFailures: Failures = new Map();
   /** The paths whose answers say that ACLs have hidden a part. Consul 1.8 does not tell. */
   readonly filtered = new Set<string>();
@@ -89,9 +92,9 @@ export class AgentReader {
     if (warnings.status === "fulfilled" && warnings.value.status === 200 && text(warnings.value.body).startsWith("[")) return;
     if (leader.status === "rejected") throw leader.reason;
 
-    // The status is 500 at a client agent without servers.
+    // The status is 500 at a client agent without servers, and 429 at one that has reached a limit.
     const { status, body } = leader.value;
-    const isAgent = status === 500 || (status === 200 && /^"[^"]*"\s*$/.test(text(body)));
+    const isAgent = status === 500 || status === 429 || (status === 200 && /^"[^"]*"\s*$/.test(text(body)));
     if (isAgent) return;
     const details = sanitizeText(unexpectedResponseError(leader.value).message);
     throw new Error(`The response is not from a Consul agent. Check -http-addr. ${details}`);
@@ -132,8 +135,27 @@ export class AgentReader {
     return this.filtered.has(warningsPath) || this.#outageFailures.has(warningsPath);
   }
 
+  /** Whether the agent has refused a connection, because this machine has too many. */
+  get isAtConnectionLimit(): boolean {
+    return this.#connectionRefusals.size > 0;
+  }
+
+  /** Whether ACLs deny even the agent's own settings, because the token is missing or unknown. */
+  async lacksToken(): Promise<boolean> {
+    await this.self();
+    const denial = this.#denials.get(selfPath);
+    return denial !== undefined && (!this.settings.token || isUnknownTokenError(denial.trim()));
+  }
+
+  /** Whether ACLs or the connection limit have refused a read. */
+  wasRefused(path: string): boolean {
+    return [this.#denials, this.#connectionRefusals].some((failures) => failures.has(path));
+  }
+
   /** Adds one finding for each kind of failure. Call it after all checks. */
   reportFailures(report: Report): void {
+    if (this.isAtConnectionLimit) report.agentWarning(connectionLimitFinding, { canCauseOutage: false });
+
     const [outageError] = this.#outageFailures.values();
     if (outageError !== undefined && report.explainsOutage) {
       report.unchecked.push(`All that needs ${formatNames([...this.#outageFailures.keys()])}, because of the outage.`);
@@ -149,11 +171,12 @@ export class AgentReader {
       const isRecoveryToken = isUnknownTokenError(denial.trim()) && !this.#denials.has(selfPath);
       if (isRecoveryToken && report.explainsOutage)
         report.unchecked.push(`All that needs ${paths}, because the token works only at this agent.`);
+      else if (!this.settings.token) report.warning("token", "ACLs are on, and this command has no token.", missingTokenFix);
       else report.warning("token", `The token may not read ${paths}: ${sanitizeText(denial)}`, tokenRequiredHint);
     }
 
     for (const [path, error] of this.#otherFailures) {
-      const fix = "The checks that need it were skipped. Fix the other problems, and see the agent's log: consul monitor";
+      const fix = "Some checks were skipped. Fix the other problems, and see the agent's log: consul monitor";
       report.warning("api", `Cannot read ${sanitizeText(path)}: ${sanitizeText(error)}`, fix);
     }
   }
@@ -169,7 +192,8 @@ export class AgentReader {
       const { status, headers, body } = await this.#sendOnce(path, query);
       if (headers["x-consul-results-filtered-by-acls"] === "true") this.filtered.add(path);
       // Autopilot answers with 429 and the usual body if a server is not healthy.
-      if (status === 200 || (status === 429 && path.endsWith("/autopilot/health"))) {
+      const isUnhealthy = status === 429 && path.endsWith("/autopilot/health") && text(body).startsWith("{");
+      if (status === 200 || isUnhealthy) {
         const response: unknown = JSON.parse(text(body));
         if (response !== null) return response;
       }
@@ -185,9 +209,19 @@ export class AgentReader {
     // With ACLs, an outage has the status 403, too.
     if (outageTexts.some((outage) => error.includes(outage))) this.#outageFailures.set(path, error);
     else if (status === 403) this.#denials.set(path, error);
+    else if (status === 429 && error.includes(connectionLimitText)) this.#connectionRefusals.set(path, error);
     else this.#otherFailures.set(path, `status ${status} ${error}`);
   }
 }
 
-export const tokenRequiredHint =
-  "The checks that need it were skipped. Use a token that can read all agents, nodes and services, and operator data.";
+export const tokenRequiredHint = "To run all checks, use a token with the policy builtin/global-read-only.";
+const missingTokenFix = "Set CONSUL_HTTP_TOKEN to a token with the policy builtin/global-read-only, and run the command again.";
+
+/** The agent has this warning, too, but cannot be asked for it. */
+const connectionLimitFinding = {
+  Check: limitReached.code,
+  Severity: "critical",
+  Problem:
+    "The agent refuses new HTTP connections from this machine, which has reached limits.http_max_conns_per_client (200 by default).",
+  Fix: "Each watch or blocking query holds one connection. Reduce their number, or raise that limit and run consul reload. If the reload is refused, too, send the agent SIGHUP.",
+} as const;

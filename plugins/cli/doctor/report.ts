@@ -7,6 +7,7 @@ interface Finding {
   readonly Check: string;
   /** "critical" if something does not work now, or one more failure stops the cluster. */
   readonly Severity: "critical" | "warning";
+  /** The first line says what is wrong. Each further line is a cause. */
   readonly Problem: string;
   readonly Fix: string;
 }
@@ -77,6 +78,24 @@ export const sanitizeText = (text: string): string => oneLine(text, textLengthMa
 /** The same for a text that is useless if it is cut off, such as a cause or a remedy. */
 export const sanitizeLongText = (text: string): string => oneLine(text, longTextLengthMax);
 
+/** One line for each part of a warning's cause. Agents separate the parts with semicolons. */
+export function formatCause(cause: string, label = "Cause"): readonly string[] {
+  const parts = sanitizeLongText(cause).split("; ");
+  return parts.filter((part) => part !== "").map((part) => `${label}: ${part}`);
+}
+
+/** People paste commands into a shell, so a name with special characters is not filled in. */
+export function commandArgument(name: string | undefined, placeholder = "NAME"): string {
+  return name !== undefined && /^\w[\w.-]*$/.test(name) ? name : placeholder;
+}
+
+/** A warning's remedy is a fixed text, in which commands have placeholders. */
+export function formatRemedy(remedy: string, names: Readonly<Record<"node" | "datacenter", string | undefined>>): string {
+  return sanitizeLongText(remedy)
+    .replace(/\bNODE\b/g, commandArgument(names.node, "NODE"))
+    .replace(/\bDATACENTER\b/g, commandArgument(names.datacenter, "DATACENTER"));
+}
+
 /** "a, b, c, d, e and 3 more" */
 export function formatNames(names: readonly string[]): string {
   const first = names.toSorted().slice(0, namesMax).map(sanitizeText).join(", ");
@@ -103,11 +122,16 @@ export function formatReport({ findings: Findings, unchecked, notes, instances }
       `${sanitizeText(ID)} on ${sanitizeText(Node)}: DNS ${yesOrNo(DNS)}, passing ${yesOrNo(Passing)}`,
       ...Reasons.map((reason) => `  ${reason}`),
     ]),
-    ...Findings.map(({ Check, Severity, Problem, Fix }) => [`${Severity.toUpperCase()} (${Check}): ${Problem}`, `  ${Fix}`]),
+    ...Findings.map(formatFinding),
     [...Unchecked.map((item) => `Not checked: ${item}`), ...Notes.map((note) => `Note: ${note}`)],
     [formatSummary(Findings.length, Unchecked.length)],
   ];
   return paragraphs.flatMap((lines) => (lines.length === 0 ? [] : lines.join("\n"))).join("\n\n");
+}
+
+function formatFinding({ Check, Severity, Problem, Fix }: Finding): readonly string[] {
+  const [summary, ...causes] = Problem.split("\n");
+  return [`${Severity.toUpperCase()} (${Check}): ${summary}`, ...[...causes, Fix].map((line) => `  ${line}`)];
 }
 
 function formatSummary(problems: number, unchecked: number): string {

@@ -2,12 +2,13 @@
 
 import { type CheckStatus, checkState, instanceState, serviceState } from "../../../core/catalog/health/health.ts";
 import { messageOf } from "../../../core/errors/errors.ts";
+import { isLoopback } from "../../../core/go/ip.ts";
 import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import { text } from "../../../core/values/bytes.ts";
 import { NameMap, sameName } from "../../../core/values/names.ts";
 import { registrationDenied } from "../../../core/warnings/network.ts";
 import type { MemberWarnings } from "../../ui/extension.ts";
-import { type DnsAnswer, DnsFailure, lookUpService } from "./dns.ts";
+import { type DnsAnswer, DnsFailure, dnsTokenFix, isDnsLabel, lookUpService } from "./dns.ts";
 import { readServiceHealth, reportOutage } from "./health.ts";
 import { readMemberWarnings, reportPending } from "./other-agents.ts";
 import type { AgentReader, AgentSelfResponse } from "./reader.ts";
@@ -22,6 +23,7 @@ interface Row {
   readonly Node: { readonly Node: string; readonly Address: string };
   readonly Service: {
     readonly ID: string;
+    readonly Service: string;
     readonly Address: string;
     readonly Port?: number;
     readonly TaggedAddresses?: Readonly<Record<string, { readonly Address: string }>> | null;
@@ -46,12 +48,7 @@ export async function diagnoseService(agent: AgentReader, report: Report, name: 
     readMemberWarnings(agent),
   ]);
   if (!rows) return;
-  const dns = await lookUpService(agent, name).catch((error: unknown) => {
-    const problem = `DNS was not checked: ${sanitizeText(messageOf(error))}`;
-    if (error instanceof DnsFailure) report.warning("api", problem, "Run this where the agent's DNS port is reachable over TCP.");
-    else report.notes.push(problem);
-    return undefined;
-  });
+  const dns = await queryDns(agent, report, name);
   const comparisons = await mapConcurrently(rows.slice(0, ownersMax), ownersAtOnceMax, (row) =>
     compareChecks(agent, report, row),
   );
@@ -88,12 +85,16 @@ export async function diagnoseService(agent: AgentReader, report: Report, name: 
   const unsynced = [...missing, ...registered.filter((_, at) => comparisons[at]?.differences.length)];
   if (unsynced.length > 0) report.critical("service", `The catalog is behind the agent of ${names(unsynced)}.`, syncFix);
   const hidden = registered.filter(({ Passing, DNS }) => Passing && DNS === false);
-  if (hidden.length > 0)
+  if (rows.length > 0 && !isDnsLabel(name)) {
+    const problem = `DNS cannot find ${sanitizeText(name)}, because the name is not a valid DNS label.`;
+    report.critical("service", problem, "Register the service under a name of at most 63 letters, digits and hyphens.");
+  } else if (hidden.length > 0)
     report.critical(
       "service",
       `DNS leaves out the passing ${names(hidden)}.`,
       self?.DebugConfig.ACLsEnabled ? dnsTokenFix : addressFix,
     );
+  reportLoopbackAddresses(report, rows, here);
   if (agent.filtered.has(path)) report.warning("token", "ACLs hide instances from this token.", readFix);
   else if (self?.DebugConfig.ACLsEnabled) report.notes.push("Only the instances that the token may read are listed.");
   const health = await readServiceHealth(agent);
@@ -108,10 +109,47 @@ export async function diagnoseService(agent: AgentReader, report: Report, name: 
   const passing = registered.filter(({ Passing }) => Passing).length;
   if (state === "ok") return;
   const problem = `${sanitizeText(name)} ${stateTexts[state]}: ${passing} of ${rows.length} instances pass all checks.`;
-  const fix =
-    "Fix the checks above or those of the sidecars, or wait for their first run. Turn off maintenance with consul maint -disable.";
   const isServing = state !== "down" && (states.includes("ok") || states.includes("warn"));
-  report[isServing ? "warning" : "critical"]("service", problem, fix);
+  report[isServing ? "warning" : "critical"]("service", problem, healthFix(rows));
+}
+
+/** Undefined if the agent's DNS cannot be asked. */
+async function queryDns(agent: AgentReader, report: Report, name: string): Promise<DnsAnswer | undefined> {
+  if (!isDnsLabel(name)) return { isEmpty: true, has: () => false };
+  try {
+    return await lookUpService(agent, name);
+  } catch (error) {
+    const problem = `DNS was not checked: ${sanitizeText(messageOf(error))}`;
+    if (error instanceof DnsFailure) report.warning("api", problem, "Run this where the agent's DNS port is reachable over TCP.");
+    else report.notes.push(problem);
+    return undefined;
+  }
+}
+
+/** A node's own address may be a loopback address, as in a cluster on one machine. */
+function reportLoopbackAddresses(report: Report, rows: readonly Row[], here: string): void {
+  const unreachable = rows.filter(
+    ({ Node, Service }) => Node.Node !== here && Service.Address !== Node.Address && isLoopback(Service.Address),
+  );
+  if (unreachable.length === 0) return;
+
+  const instances = formatNames(unreachable.map(({ Node, Service }) => `${Service.ID} on ${Node.Node}`));
+  const fix = "Register the service with an address that other machines can reach, or with none, which means its node's address.";
+  report.warning("service", `Other machines cannot connect to the loopback address of ${instances}.`, fix);
+}
+
+/** Gives advice only for the states that the checks are in. */
+function healthFix(rows: readonly Row[]): string {
+  const checks = rows.flatMap(({ Checks }) => Checks);
+  const states = new Set(checks.filter(({ CheckID }) => CheckID !== "serfHealth").map((check) => checkState(check)));
+  const hasFailedNode = checks.some(({ CheckID, Status }) => CheckID === "serfHealth" && Status !== "passing");
+
+  const steps: string[] = [];
+  if (hasFailedNode) steps.push("Start the agent of each failed node, or check its network.");
+  if (states.has("crit") || states.has("warn")) steps.push("Fix what the failing checks above report.");
+  if (states.has("starting")) steps.push("Wait for the first result of each new check.");
+  if (states.has("maint")) steps.push("Turn off maintenance with consul maint -disable.");
+  return steps.length > 0 ? steps.join(" ") : "Fix the checks of its sidecars. To find them: consul checks list -failing";
 }
 
 const stateTexts: Readonly<Record<string, string>> = {
@@ -122,7 +160,6 @@ const stateTexts: Readonly<Record<string, string>> = {
   maint: "is in maintenance",
 };
 const readFix = "A token needs service:read for the service, and node:read for the node of each instance.";
-const dnsTokenFix = `DNS uses acl.tokens.dns, or else the agent's default token. ${readFix}`;
 const addressFix = "Give each instance or its node an address that DNS can return.";
 
 /** An instance that never reached the catalog is known only to its own agent. */
@@ -133,7 +170,7 @@ function reportUnsyncedAgents(report: Report, { Nodes }: MemberWarnings): void {
   );
   if (unsynced.length === 0) return;
   const nodes = formatNames(unsynced.map(({ Node }) => Node));
-  report.unchecked.push(`Whether the catalog lacks instances at ${nodes}, whose updates fail. Run this command there.`);
+  report.unchecked.push(`Unlisted instances at ${nodes}. Those agents cannot update the catalog, so run this command there.`);
 }
 
 function reportAbsence(report: Report, name: string, self: AgentSelfResponse | null | undefined): void {
@@ -200,7 +237,8 @@ function explainInstance({ Node, Service, Checks }: Row, { dns, self, doubts }: 
     : false;
   if (onlyWarns)
     reasons.push(isOnlyPassing ? "dns_config.only_passing leaves out warnings." : "DNS accepts warnings, but ?passing does not.");
-  if (isEligible && DNS === false)
+  if (!isDnsLabel(Service.Service)) reasons.push("Its name is not a valid DNS label.");
+  else if (isEligible && DNS === false)
     reasons.push(self?.DebugConfig.ACLsEnabled ? "The agent's token for DNS may not read it." : "DNS has no record for it.");
   if (reasons.length === 0)
     reasons.push(Checks.length === 0 ? "It has no checks, so it always counts as healthy." : "All its checks pass.");

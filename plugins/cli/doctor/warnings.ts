@@ -4,7 +4,7 @@ import { leadershipFailing, serverBehind } from "../../../core/warnings/servers.
 import { isCausedBy, isOrHides, type WarningType } from "../../../core/warnings/warnings.ts";
 import type { AgentWarning } from "../../ui/extension.ts";
 import { type AgentReader, warningsPath } from "./reader.ts";
-import { type Report, sanitizeLongText, sanitizeText } from "./report.ts";
+import { formatCause, formatRemedy, type Report, sanitizeLongText, sanitizeText } from "./report.ts";
 
 /** With these problems, or one of their causes, requests that need a leader fail. */
 const outages = [noLeader, leaderUnreachable, leadershipFailing, serverBehind];
@@ -22,16 +22,18 @@ export async function reportWarnings(agent: AgentReader, report: Report, filter:
       "The agent's own warnings, such as those about certificates, memory and disks. It does not report any.",
     );
   }
+  if (!warnings || warnings.length === 0) return;
 
-  for (const warning of warnings ?? []) {
+  const config = (await agent.cannotCheckToken()) ? undefined : (await agent.self())?.Config;
+  for (const warning of warnings) {
     if (filter.onlyCritical && warning.Severity !== "critical") continue;
     // -skip keeps a warning that hides others, because they would disappear with it.
     if (filter.skipped.includes(warning.Code) && warning.Consequences.length === 0) continue;
     const finding = {
       Check: sanitizeText(warning.Code),
       Severity: warning.Severity === "critical" ? "critical" : "warning",
-      Problem: sanitizeLongText(`${warning.Summary} ${warning.Cause}`),
-      Fix: sanitizeLongText(warning.Remedy),
+      Problem: [sanitizeLongText(warning.Summary), ...formatCause(warning.Cause)].join("\n"),
+      Fix: formatRemedy(warning.Remedy, { node: config?.NodeName, datacenter: config?.Datacenter }),
     } as const;
     report.agentWarning(finding, { canCauseOutage: canCauseOutage(warning) });
     const hidden = warning.Consequences.map(sanitizeText).join(", ");

@@ -9,6 +9,7 @@ import {
   type Indexed,
   initialCaConfiguration,
   isPrimaryDatacenter,
+  meshCaFailing,
   publicCaRoots,
   rejected,
   type ServerContext,
@@ -28,7 +29,6 @@ import {
   type StringMap,
   uuid,
 } from "../../../core/plugin/mod.ts";
-import { meshCaFailing } from "../warnings.ts";
 import { type CaDependencies, newCa, reconfigureCa } from "./roots.ts";
 
 /** How often a change begins again because another one came first. */

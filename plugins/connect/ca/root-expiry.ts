@@ -1,7 +1,12 @@
 /** The leader warns before the active root expires. Nothing renews a root by itself. */
-import { type LeaderRoutine, type ServerContext, topics } from "../../../core/agent/internal.ts";
+import {
+  type LeaderRoutine,
+  meshRootExpired,
+  meshRootExpiring,
+  type ServerContext,
+  topics,
+} from "../../../core/agent/internal.ts";
 import { type Clock, certExpiryWarningWindow, type Millis, type Timer, type WarningSink } from "../../../core/plugin/mod.ts";
-import { meshRootExpired, meshRootExpiring } from "../warnings.ts";
 
 /** Timers do not follow a wall clock that is set. */
 const checkInterval: Millis = 60_000;

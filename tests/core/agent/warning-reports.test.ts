@@ -1,6 +1,4 @@
 /** The reports in which agents tell the servers their warnings. */
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
 import { createRandom, seedOf } from "../../../adapters/shared/crypto/random.ts";
 import {
   decodeReport,
@@ -17,7 +15,7 @@ import { knownWarningType } from "../../../core/warnings/known-types.ts";
 import { catalogSyncFailing, serversUnreachable } from "../../../core/warnings/network.ts";
 import type { Warning } from "../../../core/warnings/warnings.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { root } from "../../support/system.ts";
+import { builtInWarningCodes } from "../../support/product-source.ts";
 
 const reported: ReportedWarning = { code: "a", severity: "warning", since: 1, isHealthOutOfDate: false };
 const member = (name: string, tags = {}): Member => standaloneMember(name, "10.0.0.1", 8301, tags);
@@ -113,10 +111,8 @@ describe("reports of warnings", () => {
     assert.deepEqual([table.warningsOf(member("c0")), table.warningsOf(member(`c${reportsMax}`))], [[], [reported]]);
   });
 
-  it("knownWarningType finds every type that core/warnings defines", () => {
-    const folder = join(root, "core/warnings");
-    const sources = readdirSync(folder).map((file) => readFileSync(join(folder, file), "utf8"));
-    const codes = sources.join("\n").match(/(?<=^ {2}code: ")[^"]+/gm)!;
-    for (const code of codes) assert.ok(knownWarningType(code), `Add the file of ${code} to core/warnings/known-types.ts`);
+  it("knownWarningType finds every built-in type, also those that plugins raise", () => {
+    for (const code of builtInWarningCodes())
+      assert.ok(knownWarningType(code), `Define ${code} in a file of core/warnings/known-types.ts`);
   });
 });

@@ -15,7 +15,8 @@ const cases: readonly (readonly [ErrorCode, message: string, usesTls: boolean, c
   ["connection-closed", `${handshake}connection reset by peer`, true, "tls-mismatch"],
   ["connection-closed", closed, true, "certificate-refused"],
   ["connection-closed", closed, false, "tls-mismatch"],
-  ["timeout", `${handshake}i/o timeout`, true, undefined],
+  ["timeout", `${handshake}i/o timeout`, true, "tls-handshake-stalled"],
+  ["timeout", "dial tcp 10.0.0.1:8300: i/o timeout", true, undefined],
   ["connection-refused", "dial tcp 10.0.0.1:8300: connect: connection refused", true, undefined],
 ];
 

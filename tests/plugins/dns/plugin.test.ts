@@ -470,6 +470,31 @@ describe("DNS recursion", () => {
     assert.deepEqual(bench.fake.warnings.names, []);
   });
 
+  it("a SERVFAIL from a recursor does not clear dns-recursor-failing", async () => {
+    const { bench, port } = await queryRecursors(["9.9.9.9"]);
+    bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
+    await settle();
+    await bench.clock.advance(2000);
+    bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
+    await settle();
+    const forwarded = bench.datagrams.sent.at(-1);
+    bench.datagrams.deliver(forwarded?.from as number, recursor, recursorReply(forwarded?.payload as Bytes, 2));
+    await settle();
+    assert.deepEqual(bench.fake.warnings.names, ["dns-recursor-failing 9.9.9.9:53"]);
+  });
+
+  for (const host of ["127.0.0.1", "0.0.0.0"])
+    it(`a recursor at the agent's own DNS listener on ${host} raises dns-recursor-loop, and gets no query`, async () => {
+      const { bench, port } = await queryRecursors([]);
+      bench.fake.configure({ dnsAddrs: [{ host, port: 8600 }], recursors: ["127.0.0.1:8600", "9.9.9.9"] });
+      bench.hooks.notify("configReloaded", bench.fake.agent.config);
+      assert.deepEqual(bench.fake.warnings.names, ["dns-recursor-loop"]);
+
+      bench.datagrams.deliver(port, client, encodeQuery("example.com", "A"));
+      await settle();
+      assert.deepEqual(bench.datagrams.sent[0]?.to, recursor);
+    });
+
   it("an entry of recursors that is no address raises dns-recursor-invalid until a reload removes it", async () => {
     const { bench } = await queryRecursors(["9.9.9.9:port"]);
     assert.deepEqual(bench.fake.warnings.names, ["dns-recursor-invalid"]);

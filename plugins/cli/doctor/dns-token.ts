@@ -1,0 +1,29 @@
+/** Finds an agent whose DNS returns nothing, because it has no token that may read services. */
+import { messageOf } from "../../../core/errors/errors.ts";
+import { dnsTokenFix, isDnsLabel, lookUpService } from "./dns.ts";
+import { readServiceHealth } from "./health.ts";
+import type { AgentReader } from "./reader.ts";
+import { formatNames, type Report, sanitizeText } from "./report.ts";
+
+/** A token may be meant for only some services, so one service with records is enough. */
+const queriedServicesMax = 32;
+
+export async function dns(agent: AgentReader, report: Report): Promise<void> {
+  if (!(await agent.self())?.DebugConfig.ACLsEnabled) return;
+
+  const { rated } = await readServiceHealth(agent);
+  const passing = rated.ok.map(([name]) => name).filter((name) => name !== "consul" && isDnsLabel(name));
+  const queried = passing.slice(0, queriedServicesMax);
+  if (queried.length === 0) return;
+
+  try {
+    for (const name of queried) if (!(await lookUpService(agent, name)).isEmpty) return;
+  } catch (error) {
+    // Many clusters turn DNS off, or keep its port closed to other machines.
+    report.notes.push(`The agent's DNS was not queried: ${sanitizeText(messageOf(error))}`);
+    return;
+  }
+
+  const problem = `This agent's DNS token is missing or may not read services, so DNS finds no instance of ${formatNames(queried)}.`;
+  report.critical("dns", problem, `${dnsTokenFix} If nothing uses this agent's DNS, pass -skip=dns.`);
+}
