@@ -7,7 +7,8 @@
  *                                               └── left out while one of its root causes is listed
  *
  * The other files of this folder define the types of warnings, by subject, also those of the
- * built-in plugins. docs/guides/troubleshooting.md has an entry for each code.
+ * built-in plugins. docs/guides/troubleshooting.md has an entry for each code, and
+ * plugins/ui/page/catalog/warnings-zh.ts has its translation.
  */
 import type { Clock } from "../ports/clock.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";

@@ -325,7 +325,7 @@ describe("consul doctor", () => {
       throughProxy(agent, [skipping("acl", "tls", "gossip")], (path) => {
         const warning = { Code, Severity: "critical", Summary: "", Cause: "", Remedy: "", Consequences: [] };
         if (path.startsWith("/v1/agent/warnings")) return [200, JSON.stringify([warning])];
-        return path.includes("/snapshot-schedule") ? [500, "No cluster leader"] : undefined;
+        return path.includes("/health/outages") ? [500, "No cluster leader"] : undefined;
       });
     const outage = /^CRITICAL \(api\): The agent reaches no leader/m;
     assert.match((await doctor("registration-denied")).stdout, outage);

@@ -181,7 +181,7 @@ describe("the Cluster and Events pages", needsChromium, () => {
     await visit(site.url("cluster", last.agent), {}, async (page) => {
       await sees(page, "can lose one server");
       await site.group.kill(await site.group.leader());
-      await sees(page, "cannot lose another server");
+      await sees(page, "would not survive another server failure");
       for (const other of site.group.running.filter((server) => server !== last)) await site.group.kill(other);
       await sees(page.locator("h1"), "The cluster has no leader");
       await sees(page, new RegExp(`^\\[{"id":"[\\w-]+","address":"127.0.0.1:${last.ports.server}"}\\]$`));

@@ -165,7 +165,7 @@ describe("the web UI during incidents", needsChromium, () => {
         ServerStabilizationTime: "1s",
       });
       await caption(page, "consul-3", /then removed$/);
-      await heading(page, "The cluster cannot lose another server");
+      await heading(page, "The cluster would not survive another server failure");
       await sees(page.locator(".todo li").first(), "consul-3 failed and was removed.");
       await sees(card(page), "At risk");
       await photograph(page, "removed-server");

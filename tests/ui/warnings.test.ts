@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { after, before } from "node:test";
 import type { Page } from "playwright-core";
 import { catalogSyncFailing, serversUnreachable } from "../../core/warnings/network.ts";
+import { translations } from "../../plugins/ui/page/catalog/warnings-zh.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";
 import { accessible, closeBrowser, needsChromium, sees, type Visitor, visit } from "./support/browser.ts";
@@ -44,7 +45,7 @@ describe("warnings in the web UI", needsChromium, () => {
   });
   after(() => Promise.all([closeBrowser(), agent.stop()]));
 
-  for (const path of ["overview", "nodes/s1", "agent"])
+  for (const path of ["overview", "nodes/s1", "agent", "cluster"])
     it(`the web UI's page ${path} shows a warning with its cause as plain text, and its remedy`, () =>
       open(path, {}, async (page) => {
         for (const text of ["shop.no-database", "<b>cannot reach</b>", "Start it."]) await sees(page.locator(".warnings"), text);
@@ -81,6 +82,25 @@ describe("warnings in the web UI", needsChromium, () => {
         await sees(page.locator(".warnings"), "The warnings of c1 are not known yet");
       }));
 
+  for (const screen of ["desktop", "narrowest"] as const)
+    it(`the Nodes page shows a node's worst warning in its row, on the ${screen} screen`, () =>
+      open("nodes", { screen }, async (page) => {
+        await cutOff(page, ["c1"]);
+        const row = (hasText: string) => page.locator("tbody tr").filter({ hasText });
+        await sees(row("c1"), serversUnreachable.summary);
+        await row("s1").locator(".h.warn").waitFor();
+        await row("c2").locator(".h.ok").waitFor();
+        await accessible(page);
+      }));
+
+  it("the palette finds a node by its IP address", () =>
+    open("nodes", {}, async (page) => {
+      await sees(page, "c2");
+      await page.keyboard.press("Control+k");
+      await page.getByRole("combobox").fill("10.0.0.1");
+      await sees(page.getByRole("option"), "c2");
+    }));
+
   it("a node's page says that its health data is out of date and why, and shows nothing as passing", () =>
     open("nodes/c1", {}, async (page) => {
       await cutOff(page, ["c1"]);
@@ -115,6 +135,8 @@ describe("warnings in the web UI", needsChromium, () => {
     open("overview", { screen: "narrowest", language: "zh", theme: "dark" }, async (page) => {
       await cutOff(page, ["c1"]);
       await heading(page, "c1 的健康数据已过时");
+      const { summary, remedy } = translations[serversUnreachable.code]!;
+      for (const text of [summary, remedy, "Start it."]) await sees(page.locator(".warnings"), text);
       await accessible(page);
     }));
 

@@ -23,12 +23,17 @@ interface ChartProps {
 }
 
 const spanMin = 2 * minute;
+/** A limit that is further above the values would flatten their lines, so only the legend has it. */
+const limitRatioMax = 4;
 
 export function Chart({ title, times, series, format, note }: ChartProps) {
   const [pointed, setPointed] = useState<number>();
   const end = times.at(-1)!;
   const span = Math.max(spanMin, end - times[0]!);
-  const top = axisMax(Math.max(0, ...series.flatMap(({ values }) => values.map((value) => value ?? 0))));
+  const peakOf = (some: readonly Series[]) => Math.max(0, ...some.flatMap(({ values }) => values.map((value) => value ?? 0)));
+  const peak = peakOf(series.filter(({ isLimit }) => !isLimit));
+  const showsLimit = peakOf(series) <= peak * limitRatioMax;
+  const top = axisMax(showsLimit ? peakOf(series) : peak);
   const x = (time: number): number => 100 * (1 - (end - time) / span);
   const shown = times.includes(pointed ?? -1) ? times.indexOf(pointed!) : times.length - 1;
   const point = ({ clientX, currentTarget }: PointerEvent) => {
@@ -50,6 +55,7 @@ export function Chart({ title, times, series, format, note }: ChartProps) {
           <path class="grid" d="M0 0H100M0 50H100M0 100H100" />
           {pointed !== undefined && <path class="cursor" d={`M${x(times[shown]!)} 0V100`} />}
           {series.map(({ name, values, isLimit }, at) => {
+            if (isLimit && !showsLimit) return null;
             const points = values.map((value, index) =>
               value === undefined ? undefined : `${x(times[index]!)} ${100 - (100 * value) / top}`,
             );

@@ -1,5 +1,6 @@
 /** Small pictures and phrases for the health of one subject. */
 import { useMemo } from "preact/hooks";
+import type { GroupedWarning } from "../../rules/warnings.ts";
 import { displayName } from "../base/messages.ts";
 import { day, timeText } from "../base/time.ts";
 import { type Health, HealthIcon, healthLabels, Icon, Time } from "../parts/parts.ts";
@@ -8,16 +9,18 @@ import { type RecentHistory, useStateSince } from "./history.ts";
 import { t } from "./messages.ts";
 import { type CatalogItem, healthyCountOf, type Instance, isUnhealthy, type Service, worstHealth } from "./model.ts";
 import { type HealthPeriod, mergeTimeRanges } from "./spans.ts";
-import { useShownHealth } from "./warnings.ts";
+import { translateWarning } from "./warning-texts.ts";
+import { healthOfWarning, useAgentWarnings, useShownHealth } from "./warnings.ts";
 
 const pipsMax = 12;
 
 export function NameCell({ subject, text = subject.name, leads }: { subject: CatalogItem; text?: string; leads?: boolean }) {
-  const shownHealth = useShownHealth();
+  const health = useShownHealth()(subject);
+  const warning = useWorstWarning(subject);
   return (
     <td class="max">
       <a class="name" href={hrefOf(subject)}>
-        <HealthIcon health={shownHealth(subject)} />
+        <HealthIcon health={warning && health !== "lost" ? worstHealth([health, healthOfWarning(warning)]) : health} />
         <span class="cut" title={displayName(text)}>
           {displayName(text)}
         </span>
@@ -48,17 +51,35 @@ export function HealthWithSince({ subject }: { subject: CatalogItem }) {
   );
 }
 
+function useWorstWarning(subject: CatalogItem): GroupedWarning | undefined {
+  const { worst } = useAgentWarnings();
+  return subject.kind === "node" ? worst.get(subject.name) : undefined;
+}
+
+export function WarningSummary({ warning, class: look }: { warning: GroupedWarning; class?: string }) {
+  const { summary, lang } = translateWarning(warning);
+  return (
+    <span class={look} lang={lang} title={summary}>
+      {summary}
+    </span>
+  );
+}
+
 export function StateCell({ subject, class: look }: { subject: CatalogItem; class: string }) {
-  if (useShownHealth()(subject) !== subject.health)
-    return (
-      <td class={`fit under ${look}`}>
-        <b class="medium">{t.outOfDate}</b>
-      </td>
-    );
-  if (subject.health === "ok") return <td class={`fit no-phone faint ${look}`}>{healthLabels.ok}</td>;
+  const isOutOfDate = useShownHealth()(subject) !== subject.health;
+  const warning = useWorstWarning(subject);
+  if (subject.health === "ok" && !isOutOfDate && !warning) return <td class={`fit no-phone faint ${look}`}>{healthLabels.ok}</td>;
   return (
     <td class={`fit under ${look}`}>
-      <HealthWithSince subject={subject} />
+      <div class="row-state">
+        {isOutOfDate && <b class="medium">{t.outOfDate}</b>}
+        {subject.health !== "ok" && (
+          <span>
+            <HealthWithSince subject={subject} />
+          </span>
+        )}
+        {warning && <WarningSummary warning={warning} class="cut" />}
+      </div>
     </td>
   );
 }

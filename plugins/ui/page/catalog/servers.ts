@@ -13,7 +13,7 @@ const t = defineMessages(
   {
     leaderless: () => "The cluster has no leader",
     noQuorum: () => "This agent reaches too few servers",
-    atRisk: () => "The cluster cannot lose another server",
+    atRisk: () => "The cluster would not survive another server failure",
     degraded: (spare?: number) =>
       `The cluster is degraded${spare ? ` and can lose ${spellNumber(spare)} more server${spare === 1 ? "" : "s"}` : ""}`,
     single: () => "The cluster has a single server",
@@ -21,6 +21,7 @@ const t = defineMessages(
     unknown: () => "The health of the cluster is unknown",
     failed: (names: string) => `Failed: ${names}.`,
     unhealthy: (names: string) => `Not keeping up with the leader: ${names}.`,
+    cannotWrite: (names: string) => `Cannot write to the disk: ${names}.`,
     reaped: (names: string, n: number) => `${names} failed and ${n === 1 ? "was" : "were"} removed.`,
     removed: (names: string) => `No longer in the cluster: ${names}.`,
     quorum: (alive: number, all: number, needed: number) =>
@@ -40,6 +41,7 @@ const t = defineMessages(
     unknown: () => "集群健康状况未知",
     failed: (names) => `已失联：${names}。`,
     unhealthy: (names) => `未跟上领导者：${names}。`,
+    cannotWrite: (names) => `无法写入磁盘：${names}。`,
     reaped: (names) => `${names} 失联后已被移除。`,
     removed: (names) => `已不在集群中：${names}。`,
     quorum: (alive, all, needed) => `${all} 个投票者中 ${alive} 个在线，法定人数为 ${needed}。`,
@@ -72,17 +74,21 @@ export function clusterHealthExplanation(cluster: ClusterHealth, changes: readon
       (change): change is Change & { Kind: "check" } =>
         change.Kind === "check" && change.Before?.Node === name && change.Before.CheckID === serfCheckId,
     )?.Before?.Status === "critical";
-  const named = (state: PeerWithHealth["state"]) =>
+  const named = (holds: (server: PeerWithHealth) => boolean) =>
     cluster.servers
-      .filter((one) => one.state === state)
+      .filter(holds)
       .map(({ Node }) => Node)
       .sort();
   const say = (sentence: (names: string, n: number) => string, names: readonly string[]) =>
     names.length > 0 && sentence(namesText(names, namedMax), names.length);
+  const failed = named(({ state }) => state === "failed");
+  const unwritable = named(({ state, report }) => state === "unhealthy" && Boolean(report?.WriteFailure));
+  const lagging = named(({ state, report }) => state === "unhealthy" && !report?.WriteFailure);
   const gone = state === "atRisk" ? removed : [];
   return [
-    say(t.failed, named("failed")),
-    say(t.unhealthy, named("unhealthy")),
+    say(t.failed, failed),
+    say(t.cannotWrite, unwritable),
+    say(t.unhealthy, lagging),
     say(t.reaped, gone.filter(hadFailed)),
     say(
       t.removed,

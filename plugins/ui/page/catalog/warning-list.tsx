@@ -1,4 +1,4 @@
-/** Cards with warnings. Their texts come from the agents, and are always in English. */
+/** Cards with warnings. Their causes come from the agents, and are always in English. */
 import type { ComponentChildren } from "preact";
 import { type AgentWarning, type GroupedWarning, groupWarnings } from "../../rules/warnings.ts";
 import { useLive } from "../base/live.ts";
@@ -8,15 +8,16 @@ import { HealthIcon } from "../parts/parts.ts";
 import { Card } from "./detail.tsx";
 import { Since } from "./health.tsx";
 import { namesText, t } from "./messages.ts";
-import { type AgentWarnings, useAgentWarnings, warningsInterval } from "./warnings.ts";
+import { translateWarning } from "./warning-texts.ts";
+import { type AgentWarnings, healthOfWarning, useAgentWarnings, warningsInterval } from "./warnings.ts";
 
 const groupsMax = 20;
 const namesMax = 5;
 const causesMax = 3;
 
 /** One line of plain text, for a chat. */
-export const warningSummaryLine = ({ nodes, code, summary }: GroupedWarning): string =>
-  `- ${namesText(nodes, namesMax)}, ${displayName(code)}: ${markInvisible(summary)}`;
+export const warningSummaryLine = (group: GroupedWarning): string =>
+  `- ${namesText(group.nodes, namesMax)}, ${displayName(group.code)}: ${translateWarning(group).summary}`;
 
 /** The warnings of all agents, and the agents about which nothing is known. */
 export function ClusterWarnings({ warnings }: { warnings: AgentWarnings }) {
@@ -45,6 +46,11 @@ export function NodeWarnings({ node }: { node: string }) {
   );
 }
 
+export function ServerWarnings({ servers }: { servers: readonly string[] }) {
+  const groups = groupWarnings(useAgentWarnings().Nodes.filter(({ Node }) => servers.includes(Node)));
+  return groups.length === 0 ? null : <WarningCard groups={groups} showsNodes />;
+}
+
 /** The warnings of the agent that serves the page. It reports them even without its servers. */
 export function OwnWarnings({ showsIfEmpty }: { showsIfEmpty?: boolean }) {
   const { data, filtered } = useLive<AgentWarning[]>("agent/warnings", { every: warningsInterval, query: { dc: undefined } });
@@ -54,7 +60,7 @@ export function OwnWarnings({ showsIfEmpty }: { showsIfEmpty?: boolean }) {
   return <WarningCard groups={groups}>{data.length === 0 && <Remark health="ok">{t.noWarnings}</Remark>}</WarningCard>;
 }
 
-function WarningCard(props: { groups: readonly GroupedWarning[]; showsNodes?: boolean; children: ComponentChildren }) {
+function WarningCard(props: { groups: readonly GroupedWarning[]; showsNodes?: boolean; children?: ComponentChildren }) {
   const { groups, showsNodes = false, children } = props;
   const omittedCodes = groups.slice(groupsMax).map(({ code }) => code);
   return (
@@ -73,11 +79,12 @@ function WarningCard(props: { groups: readonly GroupedWarning[]; showsNodes?: bo
 }
 
 function GroupItem({ group, showsNodes }: { group: GroupedWarning; showsNodes: boolean }) {
-  const { code, summary, remedy, nodes, outOfDateNodes, causes } = group;
+  const { code, nodes, outOfDateNodes, causes } = group;
+  const { summary, remedy, lang } = translateWarning(group);
   const omitsCauses = causes.length === 0 || causes.length > causesMax;
   return (
     <li>
-      <HealthIcon health={group.isCritical ? "crit" : "warn"} spoken />
+      <HealthIcon health={healthOfWarning(group)} spoken />
       <div>
         <div class="warning-head">
           {showsNodes && <NodeLinks nodes={nodes} />}
@@ -87,7 +94,7 @@ function GroupItem({ group, showsNodes }: { group: GroupedWarning; showsNodes: b
             <Since at={group.since} />
           </span>
         </div>
-        <p lang="en">{markInvisible(summary)}</p>
+        <p lang={lang}>{summary}</p>
         {causes.slice(0, causesMax).map(({ node, cause }) => (
           <p key={`${node} ${cause}`} class="small dim mono" lang="en">
             {nodes.length > 1 && `${displayName(node)}: `}
@@ -95,7 +102,7 @@ function GroupItem({ group, showsNodes }: { group: GroupedWarning; showsNodes: b
           </p>
         ))}
         <p class="small dim">
-          <span lang="en">{markInvisible(remedy)}</span>
+          <span lang={lang}>{remedy}</span>
           {omitsCauses && (
             <>
               {" "}

@@ -7,19 +7,36 @@ import type { CatalogItem } from "./model.ts";
 
 export interface AgentWarnings extends MemberWarnings {
   readonly groups: readonly GroupedWarning[];
-  /** The reason, by the name of the node. */
-  readonly outOfDate: ReadonlyMap<string, string>;
+  /** The warning that makes a node's health data out of date, by the name of the node. */
+  readonly outOfDate: ReadonlyMap<string, GroupedWarning>;
+  /** The most important warning, by the name of the node. */
+  readonly worst: ReadonlyMap<string, GroupedWarning>;
 }
 
 export const warningsInterval = 4000;
 
-const none: AgentWarnings = { Nodes: [], Unsupported: [], Pending: [], Unknown: [], Error: "", groups: [], outOfDate: new Map() };
+const none: AgentWarnings = {
+  Nodes: [],
+  Unsupported: [],
+  Pending: [],
+  Unknown: [],
+  Error: "",
+  groups: [],
+  outOfDate: new Map(),
+  worst: new Map(),
+};
 
 async function read(response: Response): Promise<AgentWarnings> {
   const all: MemberWarnings = await response.json();
-  const outdated = all.Nodes.filter(({ OutOfDateReason }) => OutOfDateReason !== "");
-  const outOfDate = new Map(outdated.map(({ Node, OutOfDateReason }) => [Node, OutOfDateReason]));
-  return { ...all, groups: groupWarnings(all.Nodes), outOfDate };
+  const outOfDate = new Map<string, GroupedWarning>();
+  const worst = new Map<string, GroupedWarning>();
+  for (const node of all.Nodes) {
+    const own = groupWarnings([node]);
+    const reason = own.find(({ outOfDateNodes }) => outOfDateNodes.length > 0);
+    if (own[0] !== undefined) worst.set(node.Node, own[0]);
+    if (reason !== undefined) outOfDate.set(node.Node, reason);
+  }
+  return { ...all, groups: groupWarnings(all.Nodes), outOfDate, worst };
 }
 
 /** An agent knows the warnings of its own datacenter only, and HashiCorp's Consul knows none. */
@@ -36,3 +53,5 @@ export function useShownHealth(): (subject: CatalogItem) => Health {
   };
   return (subject) => (subject.health === "ok" && outOfDate.size > 0 && isOutOfDate(subject) ? "lost" : subject.health);
 }
+
+export const healthOfWarning = ({ isCritical }: GroupedWarning): Health => (isCritical ? "crit" : "warn");

@@ -18,6 +18,7 @@ import { useClusterHealth, useNodesWithGossipFallback } from "../catalog/members
 import type { Node } from "../catalog/model.ts";
 import { shortNameList } from "../catalog/repairs.tsx";
 import { clusterHeadline, clusterHealthExplanation, healthByClusterState } from "../catalog/servers.ts";
+import { ServerWarnings } from "../catalog/warning-list.tsx";
 import { CommandButton, HealthIcon, LoadingOrError } from "../parts/parts.ts";
 import { Datacenters, GossipKey, MemberCountsCard } from "./gossip.tsx";
 import { LatencyMapCard } from "./map.tsx";
@@ -46,6 +47,7 @@ export function Page() {
         ) : (
           <LoadingOrError live={cluster.raft} things={t.things} rule='operator = "read"' />
         )}
+        <ServerWarnings servers={cluster.servers.map(({ Node }) => Node)} />
         {cluster.raft.data && cluster.state === "leaderless" && <QuorumRecoveryGuide cluster={cluster} />}
         <div class="cols two">
           <div>{catalog && <LatencyMapCard nodes={nodes} leader={cluster.leader?.Node} />}</div>

@@ -6,7 +6,8 @@ import { displayName, formatCount } from "../base/messages.ts";
 import { href } from "../base/router.ts";
 import { Card } from "../catalog/detail.tsx";
 import { useMemberVersions } from "../catalog/members.ts";
-import { compareNames } from "../catalog/model.ts";
+import { compareNames, worstHealth } from "../catalog/model.ts";
+import { healthOfWarning, useAgentWarnings } from "../catalog/warnings.ts";
 import { CommandButton, CopyableLine, copyText, HealthIcon, Icon, Menu, notify, Table, Time } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 
@@ -18,6 +19,11 @@ export function Servers({ cluster: { servers, leader } }: { cluster: ClusterHeal
   const toAny = heirs.length > 0 ? handOver() : undefined;
   useCommands(toAny ? [toAny] : []);
   const versionOf = useMemberVersions();
+  const { worst } = useAgentWarnings();
+  const healthOf = ({ Node, state }: PeerWithHealth) => {
+    const warning = worst.get(Node);
+    return warning ? worstHealth([marks[state], healthOfWarning(warning)]) : marks[state];
+  };
   const commands = (server: PeerWithHealth): Command[] => [
     ...(heirs.includes(server) ? [handOver(server)] : []),
     { label: t.copyAddress, icon: "copy", key: "c", run: () => copyText(server.Address) },
@@ -38,7 +44,7 @@ export function Servers({ cluster: { servers, leader } }: { cluster: ClusterHeal
     <>
       <td class="max">
         <a class="name" href={href(["nodes", server.Node])} title={server.Address}>
-          <HealthIcon health={marks[server.state]} spoken />
+          <HealthIcon health={healthOf(server)} spoken />
           <span class="cut">{displayName(server.Node)}</span>
         </a>
       </td>

@@ -33,6 +33,11 @@ export function PathBar({ path, children }: { path: string; children?: Component
         </b>
       </div>
       {children}
+      {parentOf(path) !== "" && (
+        <div class="only-phone parent-path small faint mono">
+          <span class="clamped">{displayName(parentOf(path))}</span>
+        </div>
+      )}
     </div>
   );
 }

@@ -10,7 +10,7 @@ import { dnsName, removeCommand, runCheckCommand } from "../catalog/repairs.tsx"
 import { NodeWarnings } from "../catalog/warning-list.tsx";
 import { useAgentWarnings } from "../catalog/warnings.ts";
 import { NodeLocksCard } from "../locks/locks-of.tsx";
-import { CommandButton, HealthIcon, UndoNotices } from "../parts/parts.ts";
+import { CommandButton, HealthIcon, UndoNotices, withLineBreaks } from "../parts/parts.ts";
 import { t } from "./messages.ts";
 import { RoundTrips } from "./round-trips.tsx";
 
@@ -23,7 +23,7 @@ export function NodePage({ node, catalog }: { node: Node; catalog: Catalog }) {
     [t.role, t.roles[roleOf(node, useLeader(catalog))]],
     [t.version, useNodeVersions()(node)],
     ...metaProperties(record.Meta),
-    ["DNS", <code key="dns">{displayName(dnsName(node))}</code>],
+    ["DNS", <code key="dns">{withLineBreaks(displayName(dnsName(node)))}</code>],
     ["ID", record.ID && <code key="id">{record.ID}</code>],
   ];
   const remove = (

@@ -55,11 +55,10 @@ export function ProblemList({ problems, servers }: TodoProps) {
 
 function ServersItem({ cluster, details }: NonNullable<TodoProps["servers"]>) {
   const isQuorumLost = cluster.state === "leaderless" && cluster.votersAlive < cluster.quorum;
-  const advice = isQuorumLost
-    ? t.restoreQuorum
-    : healthByClusterState[cluster.state] === "down"
-      ? t.checkServers
-      : t.restoreServer;
+  // A server that runs needs a repair, and no replacement.
+  const hasUnhealthy = cluster.servers.some(({ state }) => state === "unhealthy");
+  const needsCheck = hasUnhealthy || healthByClusterState[cluster.state] === "down";
+  const advice = isQuorumLost ? t.restoreQuorum : needsCheck ? t.checkServers : t.restoreServer;
   return (
     <li>
       <HealthIcon health={healthByClusterState[cluster.state]} spoken />

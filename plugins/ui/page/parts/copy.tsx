@@ -46,10 +46,15 @@ export function CopyableLine({ text: given, long }: { text: string; long?: boole
         {long
           ? displayName(text)
               .split(" ")
-              .map((word, at) => [at > 0 && " ", <span key={word}>{word}</span>])
+              .map((word, at) => [at > 0 && " ", <span key={word}>{withLineBreaks(word)}</span>])
           : displayName(text)}
       </span>
       <Icon name={copied ? "check" : "copy"} />
     </button>
   );
+}
+
+/** Lets a DNS name wrap between its labels, and a URL after a slash. An IP address stays whole. */
+export function withLineBreaks(text: string) {
+  return text.split(/(?<=\.(?!\d)|\/)/).map((part, at) => [at > 0 && <wbr key={at} />, part]);
 }

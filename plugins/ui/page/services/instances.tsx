@@ -1,9 +1,9 @@
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { useRowCommands } from "../base/commands.ts";
-import { displayName, markInvisible } from "../base/messages.ts";
+import { displayName } from "../base/messages.ts";
 import { href, navigate, route, setQuery } from "../base/router.ts";
 import { hrefOf } from "../catalog/catalog.ts";
-import { HealthTimeline, HealthWithSince } from "../catalog/health.tsx";
+import { HealthTimeline, HealthWithSince, WarningSummary } from "../catalog/health.tsx";
 import type { RecentHistory } from "../catalog/history.ts";
 import { InstanceButtons, InstanceLabels, InstanceTable } from "../catalog/instances.tsx";
 import { t as common } from "../catalog/messages.ts";
@@ -123,7 +123,7 @@ function Row({ instance, chosen, polls, past }: RowProps) {
       </div>
       {outOfDateReason && (
         <p class="instance-note">
-          {common.outOfDateNode} <span lang="en">{markInvisible(outOfDateReason)}</span>
+          {common.outOfDateNode} <WarningSummary warning={outOfDateReason} />
         </p>
       )}
       <SidecarNote instance={instance} />

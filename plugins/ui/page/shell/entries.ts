@@ -54,7 +54,8 @@ export function usePaletteEntries(
       .sort((a, b) => rank(b) - rank(a))
       .slice(0, limit);
   };
-  if (only === "@") return { word, actions: [], destinations: best(nodes, matches).map(destinationOf) };
+  const foundNodes = [...new Set([...best(nodes, matches), ...nodesAt(nodes, word)])].slice(0, limit);
+  if (only === "@") return { word, actions: [], destinations: foundNodes.map(destinationOf) };
   if (only === "/") return { word, actions: [], destinations: keyDestinations(keys, matches, limit) };
   if (text.trim() === "") {
     const failing = [...services, ...nodes]
@@ -75,7 +76,7 @@ export function usePaletteEntries(
   if (only === ">") return { word, actions, destinations: [] };
   const destinations = [
     ...pageDestinations().filter(({ label }) => matches(label)),
-    ...[...best(services, matches), ...best(nodes, matches)].map(destinationOf),
+    ...[...best(services, matches), ...foundNodes].map(destinationOf),
     ...(named && matches(named.name) ? failingOf(named).slice(0, limit) : []).map(({ node, name }) => ({
       ...destinationOf(node),
       note: t.runs(displayName(name)),
@@ -89,6 +90,13 @@ export function usePaletteEntries(
       href: href(["events"], { about: named.name }),
     });
   return { word, actions, destinations: unique(destinations, (destination) => destination.href) };
+}
+
+/** The nodes whose IP address begins with `prefix`. An exact match comes first. */
+function nodesAt(nodes: readonly Node[], prefix: string): Node[] {
+  if (!/[.:]/.test(prefix)) return [];
+  const found = nodes.filter(({ record }) => record.Address.startsWith(prefix));
+  return found.sort((a, b) => a.record.Address.length - b.record.Address.length);
 }
 
 function unique<Item>(items: readonly Item[], keyOf: (item: Item) => string): Item[] {
