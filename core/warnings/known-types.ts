@@ -15,7 +15,7 @@ const modules: readonly Readonly<Record<string, unknown>>[] = [configuration, fe
 const types = modules.flatMap((module) => Object.values(module)).filter(isWarningType);
 const typesByCode = new Map(types.map((type) => [type.code, type]));
 
-/** Returns undefined for the code of a user's plugin, and for a code that a later release has added. */
+/** Returns undefined for a code of a user's plugin or of a later release. */
 export function knownWarningType(code: string): WarningType | undefined {
   return typesByCode.get(code);
 }

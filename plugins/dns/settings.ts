@@ -23,7 +23,7 @@ export interface Settings {
   readonly recursors: readonly Address[];
   /** Entries of `recursors` that are neither addresses nor names. They are not used. */
   readonly badRecursors: readonly string[];
-  /** Entries of `recursors` at which this agent listens. A query would never end, so they are not used. */
+  /** Entries of `recursors` at which this agent listens. They would loop, so they are not used. */
   readonly ownRecursors: readonly string[];
   readonly sizes: SizeRules;
   /** The TTL in seconds for a service, given by its name in lower case. */

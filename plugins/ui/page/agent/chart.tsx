@@ -23,7 +23,7 @@ interface ChartProps {
 }
 
 const spanMin = 2 * minute;
-/** A limit that is further above the values would flatten their lines, so only the legend has it. */
+/** A limit further above the values would flatten their lines, so only the legend has it. */
 const limitRatioMax = 4;
 
 export function Chart({ title, times, series, format, note }: ChartProps) {
