@@ -107,6 +107,7 @@ export function values(site: () => Site): void {
 
   it("the KV page offers a binary value for download but not for editing", () =>
     visit(site().url("kv/config/payments/receipt-logo.png"), { screen: "phone", theme: "dark" }, async (page) => {
+      await sees(page.locator(".parent-path"), "config/payments/");
       await sees(page, "PNG · 48 KB");
       assert.equal(await button(page, "Edit").count(), 0);
       assert.deepEqual(await downloaded(page, "Download"), logo);
