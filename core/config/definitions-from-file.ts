@@ -1,6 +1,6 @@
 /** Turns services and checks that were decoded from a configuration file into definitions. */
 import type { Locality } from "../catalog/model/records.ts";
-import { validateServiceMetadata } from "../catalog/model/validate-service.ts";
+import { validateMetadata } from "../catalog/model/validate-service.ts";
 import { parseDuration } from "../go/duration.ts";
 import { goQuote } from "../go/text.ts";
 import { shapeVariant } from "../schema/table.ts";
@@ -23,7 +23,9 @@ export function serviceFromFile(service: Settings, errors: string[]): ServiceDef
   const given = readServiceDefinition({ ...nested(service), tagged_addresses: tagged, locality });
   const { name, meta } = given;
   const kind = knownKinds.has(given.kind) ? given.kind : "";
-  const metaError = validateServiceMetadata({ kind, meta });
+  // Consul starts with this one reserved key. validate.ts warns that our servers refuse it.
+  const isFederationGateway = kind === "mesh-gateway" && meta?.["consul-wan-federation"] !== undefined;
+  const metaError = validateMetadata(meta, isFederationGateway);
   if (metaError !== undefined) errors.push(`invalid meta for service ${name}: ${metaError}`);
 
   const weights = { passing: number(service, "weights.passing", 1), warning: number(service, "weights.warning", 1) };

@@ -93,6 +93,8 @@ function checkServices({ services }: AgentConfig, warnings: string[]): void {
     // Consul starts with such files, so one of them must not take out the node's other services.
     if (isAnyAddress(service.address))
       warnings.push(`The servers will refuse service ${name}: Invalid service address. Remove "address" to use the node's`);
+    const metaError = validateMetadata(service.meta);
+    if (metaError !== undefined) warnings.push(`The servers will refuse service ${name}: ${metaError}`);
     const sidecarError = validateSidecar(service);
     if (sidecarError !== undefined) warnings.push(`The servers will refuse the sidecar of service ${name}: ${sidecarError}`);
   }

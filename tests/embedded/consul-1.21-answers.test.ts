@@ -48,13 +48,11 @@ describe("a registration that the servers would refuse", () => {
     await assert.rejects(createAgent({ listen: "none", config: { service } }), /reserved for internal use/);
   });
 
-  it("only a mesh gateway may have the metadata consul-wan-federation, in a file, over HTTP and in the catalog", async () => {
-    const meta = { "consul-wan-federation": "1" };
-    const service = { name: "from-file", kind: "mesh-gateway", port: 443, meta };
-    await using agent = await createAgent({ listen: "none", config: { service } });
-    assert.equal((await register(agent, { ...service, name: "from-http" })).status, 200);
-    assert.deepEqual((await list(agent, "catalog/service/from-http"))[0].ServiceMeta, meta);
-    assert.match((await register(agent, { name: "web", meta })).text, /reserved for internal use/);
+  it("an agent starts with a mesh gateway that has the metadata consul-wan-federation in a file, but not over HTTP", async () => {
+    const service = { name: "gateway", kind: "mesh-gateway", port: 443, meta: { "consul-wan-federation": "1" } };
+    await using agent = await createAgent({ listen: "none", log() {}, config: { service } });
+    assert.match(agent.config.warnings.join(), /servers will refuse service "gateway".*reserved for internal use/);
+    assert.match((await register(agent, service)).text, /reserved for internal use/);
   });
 
   it("an agent with a service at 0.0.0.0 in its configuration starts, and syncs its other services", async () => {

@@ -8,7 +8,7 @@ import { sameService } from "../model/equal.ts";
 import { serviceFieldsShape } from "../model/record-tables.ts";
 import type { ServiceFields, ServiceRecord } from "../model/records.ts";
 import { internServiceFields } from "../model/shared-fields.ts";
-import { validateServiceMetadata } from "../model/validate-service.ts";
+import { validateMetadata } from "../model/validate-service.ts";
 import { invalidateService } from "../tables/invalidation.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
@@ -22,7 +22,7 @@ const optionalKeys = propertyNamesWhere(serviceFieldsShape, (shape) => shape.isS
 export function putService(tables: Tables, index: LogIndex, node: string, fields: ServiceFields): void {
   const host = tables.nodes.get(caseInsensitiveKey(node));
   if (host === undefined) throw new CommandRejected(missingNodeMessage);
-  const error = validateServiceMetadata(fields);
+  const error = validateMetadata(fields.meta);
   if (error !== undefined)
     throw new CommandRejected(`Invalid Service Meta for node ${node} and serviceID ${fields.id}: ${error}`);
   // The checks of a service without an ID would be those of its node, and would go with it.

@@ -50,26 +50,14 @@ function validateConnectProxy(service: ServiceFields): string[] {
 }
 
 /**
- * Why the metadata is refused; undefined when it is valid. Keys that begin with
- * "consul-" are reserved for Consul, and allowed only with `reservedAllowed`.
+ * Why the metadata of a node or a service is refused; undefined when it is valid. Keys that begin
+ * with "consul-" are reserved for Consul, and allowed only with `reservedAllowed`.
  */
 export function validateMetadata(meta: StringMap | undefined, reservedAllowed = false): string | undefined {
-  return validateMetaPairs(meta, () => reservedAllowed);
-}
-
-/** Like {@link validateMetadata}, with Consul's one exception to the reserved prefix. */
-export function validateServiceMetadata(service: {
-  readonly kind?: string | undefined;
-  readonly meta?: StringMap | undefined;
-}): string | undefined {
-  return validateMetaPairs(service.meta, (key) => service.kind === "mesh-gateway" && key === "consul-wan-federation");
-}
-
-function validateMetaPairs(meta: StringMap | undefined, allowsReserved: (key: string) => boolean): string | undefined {
   const pairs = Object.entries(meta ?? {});
   if (pairs.length > metaPairsMax) return `Node metadata cannot contain more than ${metaPairsMax} key/value pairs`;
   for (const [key, value] of pairs) {
-    const error = validateMetaPair(key, value, allowsReserved(key));
+    const error = validateMetaPair(key, value, reservedAllowed);
     if (error !== undefined) return `Couldn't load metadata pair ('${key}', '${value}'): ${error}`;
   }
   return undefined;

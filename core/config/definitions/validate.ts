@@ -4,12 +4,7 @@
  */
 import { validateServicePorts } from "../../catalog/model/ports.ts";
 import type { Weights } from "../../catalog/model/records.ts";
-import {
-  validateLocality,
-  validateMetadata,
-  validateRepeatedNames,
-  validateServiceMetadata,
-} from "../../catalog/model/validate-service.ts";
+import { validateLocality, validateMetadata, validateRepeatedNames } from "../../catalog/model/validate-service.ts";
 import { validateConnectNative, validateProxy } from "../../connect/proxy-rules.ts";
 import { ipFamilyOf } from "../../go/ip.ts";
 import { formatMultiError } from "../../go/text.ts";
@@ -24,7 +19,7 @@ export function validateServiceDefinition(service: ServiceDefinition): string | 
   if (isAnyAddress(service.address)) return "Invalid service address";
   const weights = service.weights === undefined ? undefined : validateWeights(service.weights);
   if (weights !== undefined) return `Invalid Weights: ${weights}`;
-  const meta = validateServiceMetadata(service);
+  const meta = validateMetadata(service.meta);
   if (meta !== undefined) return `Invalid Service Meta: ${meta}`;
   const error = validateServiceFields(service);
   if (error !== undefined) return error;
