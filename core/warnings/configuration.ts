@@ -27,7 +27,7 @@ export const registrationNotLoaded: WarningType = {
   severity: "warning",
   summary: "The file of a service or check in the data directory is damaged, so that service or check is missing.",
   remedy:
-    "Register the service or check again, which also ends the maintenance mode of the services that may lack the check. If it is no longer needed, move the file aside and restart the agent.",
+    "Register the service or check again, because services that may lack the check are critical until then. If it is no longer needed, move the file aside and restart the agent.",
   delay: 0,
 };
 

@@ -43,6 +43,7 @@ import type { StringMap } from "../../types/json.ts";
 import { NameMap, sameName } from "../../values/names.ts";
 import { deepEqual } from "../../values/same.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
+import { damagedCheckId } from "./damaged-checks.ts";
 import { checkKey, type LocalState, type Removal, serviceKey } from "./local.ts";
 import { RowOwners } from "./row-owners.ts";
 import { SyncWaiters } from "./sync-waiters.ts";
@@ -480,10 +481,11 @@ export class AntiEntropy {
   #tokenOf(entry: LocalService | LocalCheck | undefined): string {
     const { tokens } = this.#options;
     // A maintenance check created through another agent has no token, so it uses that of its
-    // service or node.
+    // service or node. So does the check that stands in for a damaged one.
     const check = entry?.token === "" && "check" in entry ? entry.check : undefined;
-    const isMaintenance = check !== undefined && check.checkId === maintenanceIdOf(check.serviceId);
-    const registrant = isMaintenance ? this.#state.services.get(check.serviceId) : entry;
+    const isOwn =
+      check !== undefined && [maintenanceIdOf(check.serviceId), damagedCheckId(check.serviceId)].includes(check.checkId);
+    const registrant = isOwn ? this.#state.services.get(check.serviceId) : entry;
     return registrant === undefined ? tokens.get("agent") : catalogSyncTokenOf(registrant, tokens);
   }
 

@@ -41,6 +41,12 @@ export interface LocalPersistence {
   checks(): Promise<readonly CheckDefinition[]>;
   /** The files that `checks` could not decode. */
   damagedCheckFiles(): readonly string[];
+  /**
+   * Adds ".damaged" to a file's name, unless it was replaced. Logs a failure, and never rejects.
+   */
+  moveDamagedCheckFile(name: string): Promise<void>;
+  /** True if `services` could not decode a file. */
+  hasDamagedServiceFile(): boolean;
   /** The names that the file of a check may have. */
   checkFileNames(id: string): readonly string[];
   /** By the ID of the check. */
@@ -78,7 +84,9 @@ export function createLocalPersistence(options: LocalPersistenceOptions): LocalP
       ),
     services: async () => [...(await services.readAll(parseServiceFile)).values()],
     checks: async () => [...(await checks.readAll(parseCheckFile)).values()],
-    damagedCheckFiles: () => checks.damaged,
+    damagedCheckFiles: () => [...checks.damaged],
+    moveDamagedCheckFile: (name) => checks.moveAside(name),
+    hasDamagedServiceFile: () => services.damaged.size > 0,
     checkFileNames: (id) => checks.namesOf(id),
     ttlStates: () => states.readAll(parseTtlStateFile),
     saveService: (definition, id) => services.put(id, serviceFileJson({ ...definition, id })),
@@ -98,8 +106,8 @@ export function createLocalPersistence(options: LocalPersistenceOptions): LocalP
 const hashedName = /\/(?:[0-9a-f]{32}|[0-9a-f]{64})$/;
 
 class Folder {
-  /** The files that `readAll` could not decode. */
-  readonly damaged: string[] = [];
+  /** The files that `readAll` could not decode, until they are replaced. */
+  readonly damaged = new Set<string>();
   readonly #options: LocalPersistenceOptions;
   readonly #path: string;
   /** By ID, the files that could not be renamed, as on a full disk. */
@@ -124,6 +132,8 @@ class Folder {
     const isNew = this.#names?.has(name) === false;
     this.#names?.add(name);
     try {
+      // Even a write that fails may have replaced the file.
+      this.damaged.delete(name);
       await files.put(name, content);
       this.#options.warnings?.clear(registrationNotLoaded, name);
     } catch (error) {
@@ -140,6 +150,20 @@ class Folder {
     await this.#options.files.delete(name);
     this.#names?.delete(name);
     this.#options.warnings?.clear(registrationNotLoaded, name);
+  }
+
+  async moveAside(name: string): Promise<void> {
+    const { files, logger } = this.#options;
+    if (!this.damaged.delete(name)) return;
+    try {
+      const content = await files.get(name);
+      if (content === undefined) return;
+
+      await files.put(`${name}.damaged`, content);
+      await files.delete(name);
+    } catch (error) {
+      logger.log("warn", "Failed to move a damaged file aside", { file: name, error: messageOf(error) });
+    }
   }
 
   /** Returns the items by ID. Renames the files that are named by SHA-256. */
@@ -164,9 +188,9 @@ class Folder {
         if (name !== this.#nameOf(id)) this.#misnamed.set(id, name);
         await this.#rename(id, isFirst && this.#misnamed.has(id) ? bytes : undefined);
       } catch (error) {
-        this.damaged.push(name);
+        this.damaged.add(name);
         const details = { file: name, error: messageOf(error) };
-        logger.log("error", "Failed decoding a persisted registration; it is left where it is and not loaded", details);
+        logger.log("error", "Failed decoding a persisted registration; it is kept, but not loaded", details);
         // The error may quote the file, which holds a token.
         warnings?.raise(registrationNotLoaded, `Cannot decode the file ${name}. The log of the start has the error`, name);
       }

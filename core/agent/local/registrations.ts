@@ -68,8 +68,6 @@ const polledOutputBytesMax = 512;
 const nodeMaintenanceReason = "Maintenance mode is enabled for this node, but no reason was provided. This is a default message.";
 const serviceMaintenanceReason =
   "Maintenance mode is enabled for this service, but no reason was provided. This is a default message.";
-const damagedCheckReason =
-  "The saved definition of a health check is damaged, and it may belong to this service. Register the check again, or disable maintenance mode.";
 const invalidDnsName = /[^a-zA-Z0-9-]/;
 
 export interface RegistrationsOptions {
@@ -97,10 +95,10 @@ export class Registrations implements LocalApi {
   readonly #sidecars = new Set<string>();
   readonly #commits: GroupCommit;
   readonly #ttlStates: TtlStateWriter;
+  readonly #damagedChecks: DamagedChecks | undefined;
   /** False while the states are loaded. To write them again would prolong them at each restart. */
   #savesTtlStates: boolean;
   #runner: ChecksDriver | undefined;
-  #damagedChecks: DamagedChecks | undefined;
 
   constructor(options: RegistrationsOptions) {
     this.#options = options;
@@ -108,6 +106,8 @@ export class Registrations implements LocalApi {
     this.#commits = new GroupCommit(options);
     this.#ttlStates = new TtlStateWriter(this.#commits);
     this.#savesTtlStates = options.persisted !== undefined;
+    const { state, persisted } = options;
+    this.#damagedChecks = persisted && new DamagedChecks({ state, persisted, commits: this.#commits });
   }
 
   get services(): ReadonlyMap<string, LocalService> {
@@ -332,10 +332,7 @@ export class Registrations implements LocalApi {
 
   #saveCheck(files: FileChanges, definition: CheckDefinition): void {
     files.saveCheck(definition, this.#recordOf(definition));
-    for (const serviceId of this.#damagedChecks?.onSaved(definition.id) ?? []) {
-      const maintenanceId = serviceMaintenanceId(serviceId);
-      if (this.#state.checks.get(maintenanceId)?.check.notes === damagedCheckReason) this.#removeCheck(maintenanceId);
-    }
+    this.#damagedChecks?.onCheckSaved(definition.id);
   }
 
   /** The record of a check as its file has it. */
@@ -372,6 +369,7 @@ export class Registrations implements LocalApi {
     this.#deferred.delete(id);
     this.#ttlStates.forget(id);
     this.#state.removeCheck(id, removal);
+    this.#damagedChecks?.onCheckRemoved(id);
     this.#options.warnings?.clear(checkCannotRun, id);
   }
 
@@ -495,7 +493,7 @@ export class Registrations implements LocalApi {
       const disowned = new Set(checks.filter((check) => this.#isDisowned(check, kept)).map(({ id }) => id));
       obsolete.checks.push(...disowned);
       for (const check of checks) if (!disowned.has(check.id)) this.#loadKeptCheck(check, obsolete);
-      if (persisted !== undefined) this.#withholdIncompleteServices(persisted);
+      this.#damagedChecks?.addCriticalChecks();
       this.#savesTtlStates = false;
       for (const [id, state] of ttlStates) if (!disowned.has(id)) this.#loadTtlState(id, state);
       this.#savesTtlStates = persisted !== undefined;
@@ -673,6 +671,9 @@ export class Registrations implements LocalApi {
   }
 
   #loadKeptCheck(definition: CheckDefinition, obsolete: Obsolete): void {
+    // The operator may restore the service's file, and it must not come back without its checks.
+    if (!this.#hasOwner(definition) && this.#options.persisted?.hasDamagedServiceFile()) return;
+
     if (this.#state.checks.has(definition.id) || !this.#hasOwner(definition)) {
       obsolete.checks.push(definition.id);
       return;
@@ -690,17 +691,6 @@ export class Registrations implements LocalApi {
     } catch (error) {
       this.#options.logger.log("warn", "Failed to restore check", { check: definition.id, error: messageOf(error) });
       this.#options.warnings?.raise(checkCannotRun, `The check "${id}" was not restored: ${messageOf(error)}`, id);
-    }
-  }
-
-  /** This maintenance is not saved, so it ends at the first start without the damaged file. */
-  #withholdIncompleteServices(persisted: LocalPersistence): void {
-    this.#damagedChecks = new DamagedChecks(persisted, this.#state);
-    for (const [serviceId, files] of this.#damagedChecks.filesByService) {
-      const check = serviceMaintenanceCheck(serviceId, damagedCheckReason);
-      if (!this.#state.checks.has(check.checkId)) this.#state.setCheck(check, "");
-      const fields = { service: serviceId, file: files.join(",") };
-      this.#options.logger.log("warn", "Service entered maintenance mode, because one of its checks may be missing", fields);
     }
   }
 
@@ -725,9 +715,7 @@ export class Registrations implements LocalApi {
   }
 
   #setMaintenance(files: FileChanges, enable: boolean, check: CheckFields, token: string): void {
-    const current = this.#state.checks.get(check.checkId)?.check;
-    // A caller's maintenance must be saved, and must outlast the repair of a damaged check.
-    const known = current !== undefined && !(enable && current.notes === damagedCheckReason);
+    const known = this.#state.checks.has(check.checkId);
     if (enable === known) files.dependOn(checkKey(this.#state.checkId(check.checkId)));
     else if (enable) {
       this.#state.setCheck(check, token);

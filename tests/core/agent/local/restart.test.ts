@@ -134,33 +134,55 @@ describe("a restart", () => {
     ["service:web", ["web"]],
     ["own-id", ["db", "web"]],
   ] as const)
-    it(`a damaged file of the check ${checkId} keeps ${services.join(" and ")} in maintenance until it is registered again`, async () => {
+    it(`a damaged file of the check ${checkId} keeps ${services.join(" and ")} critical until it is registered again`, async () => {
       const { agent, web, checks } = await restartWithDamagedCheck(checkId);
       assert.deepEqual(
         checks(),
-        services.map((id) => `_service_maintenance:${id}`),
+        services.map((id) => `_damaged_check:${id}`),
       );
       await agent.local.registerService(web);
       assert.deepEqual(checks(), [checkId]);
     });
 
-  it("the catalog never has a service without checks while a damaged check is replaced by maintenance and back", async () => {
+  it("the catalog never has a service without checks while a damaged check is replaced by a critical one and back", async () => {
     const { agent, web } = await restartWithDamagedCheck("service:web");
     await agent.local.registerService(web);
-    const writes = agent.servers.writes.filter((write) => /service/.test(write)).map((write) => write.replace(/ as .*/, ""));
+    const writes = agent.servers.writes.filter((write) => write.includes(":web")).map((write) => write.replace(/ as .*/, ""));
     assert.deepEqual(writes.slice(-4), [
-      "register _service_maintenance:web",
+      "register _damaged_check:web",
       "deregister service:web",
       "register web service:web",
-      "deregister _service_maintenance:web",
+      "deregister _damaged_check:web",
     ]);
   });
 
-  it("a caller's maintenance mode outlasts the repair of a damaged check", async () => {
-    const { agent, web, checks } = await restartWithDamagedCheck("service:web");
-    await agent.local.setServiceMaintenance("web", true, "upgrade");
-    await agent.local.registerService(web);
-    assert.deepEqual(checks(), ["_service_maintenance:web", "service:web"]);
+  it("a service with a damaged check stays critical when its maintenance mode ends", async () => {
+    const { agent, checks } = await restartWithDamagedCheck("service:web");
+    for (const enable of [true, false]) await agent.local.setServiceMaintenance("web", enable, "upgrade");
+    assert.deepEqual(checks(), ["_damaged_check:web"]);
+  });
+
+  for (const [change, act] of Object.entries<(agent: Agent) => Promise<void>>({
+    "its service is deregistered": ({ local }) => local.deregisterService("web"),
+    "its service's checks are replaced": ({ local }) => local.registerService(service("web"), { replaceExistingChecks: true }),
+    "the critical check is deregistered": ({ local }) => local.deregisterCheck("_damaged_check:web"),
+  }))
+    it(`a damaged check file is moved aside, and affects no service at the next start, after ${change}`, async () => {
+      const { agent } = await restartWithDamagedCheck("service:web");
+      await act(agent);
+      const { local, disk } = await restart(agent);
+      assert.deepEqual([...local.checks.keys()], []);
+      assert.match((await disk.list("checks/")).join(), /^checks\/\w+\.damaged$/);
+    });
+
+  it("a service whose damaged file is restored has its checks again", async () => {
+    const first = await agentWithWeb();
+    const [file = ""] = await first.disk.list("services/");
+    const content = await first.disk.get(file);
+    await first.disk.put(file, utf8(""));
+    const second = await restart(first);
+    await second.disk.put(file, content ?? utf8(""));
+    assert.deepEqual([...(await restart(second)).local.checks.keys()], ["c"]);
   });
 
   it("a restart keeps one of two persisted services whose IDs differ only in case", async () => {
