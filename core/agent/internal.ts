@@ -219,11 +219,12 @@ export * from "../catalog/model/join-code-records.ts";
 export type { Caller } from "../acl/acl.ts";
 export type { Authorizer } from "../acl/authorizer.ts";
 export { type AclApi, untilPermissionsChange } from "../api/acl.ts";
+// The audit log.
+export { checkTarget, serviceTarget } from "../api/audit.ts";
 export type { CacheMeta } from "../api/cache.ts";
 export type { ClusterApi, Member } from "../api/cluster.ts";
 export type { CheckRunReport } from "../api/local.ts";
-// The audit log.
-export { maintenanceAction } from "../api/local-audit.ts";
+export { localCheckTarget, localServiceTarget, maintenanceAction, removedServiceTargets } from "../api/local-audit.ts";
 export { aclActionOf, httpRequestOf, type Repair, type RepairApi, type RepairResult, repairKinds } from "../api/repair.ts";
 export {
   type BlockingOptions,

@@ -3,7 +3,7 @@
 import { checkIdsOf, type ServiceDefinition } from "../config/definitions/definitions.ts";
 import { sidecarName, sidecarOf } from "../config/definitions/sidecar.ts";
 import type { AuditTarget } from "../types/audit.ts";
-import { sameName } from "../values/names.ts";
+import { NameMap, sameName } from "../values/names.ts";
 import type { AgentApi } from "./agent.ts";
 import { checkTarget, serviceTarget } from "./audit.ts";
 
@@ -37,6 +37,16 @@ export function registeredServiceTargets(holder: Holder, definition: ServiceDefi
       checkTarget(node, { checkId, name: definition.checks[index]?.name ?? "" }, "set"),
     ),
   ];
+}
+
+/** Returns the checks that a registration with `replace-existing-checks` removes. */
+export function replacedCheckTargets(holder: Holder, definition: ServiceDefinition): readonly AuditTarget[] {
+  const sidecar = sidecarOf(definition, () => 0);
+  const services = sidecar === undefined ? [definition] : [definition, sidecar];
+  const kept = new NameMap(services.flatMap(checkIdsOf).map((id) => [id, true]));
+  const isOwner = (serviceId: string): boolean => services.some(({ id, name }) => sameName(id || name, serviceId));
+  const removed = [...holder.local.checks.values()].filter(({ check }) => isOwner(check.serviceId) && !kept.has(check.checkId));
+  return removed.map(({ check }) => checkTarget(holder.config.nodeName, check, "delete"));
 }
 
 /** Returns the service, and the sidecar that is removed with it. */

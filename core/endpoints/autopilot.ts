@@ -24,12 +24,13 @@ export function autopilotHandlers(autopilot: AutopilotApi): readonly NamedHandle
     ],
     [
       "Operator.AutopilotSetConfiguration",
-      async (args) => {
+      async (args, { audit }) => {
         const config = decodeAutopilot(args.fields("Config"));
         const where = { datacenter: requestDatacenter(args), token: args.text("Token") };
         const compares = args.flag("CAS");
         const { createIndex: _created, modifyIndex, ...settings } = config;
         const took = await autopilot.configure(settings, compares ? { ...where, index: modifyIndex } : where);
+        if (compares && !took && audit !== undefined) audit.errorCode = "conflict";
         // Consul returns false unless the caller requested check-and-set.
         return compares && took;
       },

@@ -34,19 +34,19 @@ export async function auditAclRequest<Result>(
 
 /**
  * An accessor ID is complete only if it comes from a stored token, because people send a secret in
- * its place by mistake. The legacy API names tokens only by their secrets, so it has no targets.
+ * its place by mistake. The legacy API names tokens by their secrets, so admin.ts adds its targets.
  */
 function targetsOf(request: AclRequest, stored: Named | undefined): readonly AuditTarget[] {
-  const storedToken = (action: string): AuditTarget[] => (stored === undefined ? [] : [targetOf("tokens", stored, action)]);
+  const storedToken = (action: string): AuditTarget[] => (stored === undefined ? [] : [aclTarget("tokens", stored, action)]);
   switch (request.kind) {
     case "put":
-      return [targetOf(request.table, stored ?? { ...request.record, id: shortId(request.record.id) }, "set")];
+      return [aclTarget(request.table, stored ?? { ...request.record, id: shortId(request.record.id) }, "set")];
     case "delete": {
       const id = request.table === "tokens" ? shortId(request.id) : request.id;
-      return [targetOf(request.table, stored ?? { id }, "delete")];
+      return [aclTarget(request.table, stored ?? { id }, "delete")];
     }
     case "clone":
-      return [targetOf("tokens", { id: shortId(request.id) }, "clone"), ...storedToken("set")];
+      return [aclTarget("tokens", { id: shortId(request.id) }, "clone"), ...storedToken("set")];
     case "login":
       return [{ kind: "auth-method", name: request.authMethod, action: "login" }, ...storedToken("set")];
     case "logout":
@@ -59,6 +59,6 @@ function targetsOf(request: AclRequest, stored: Named | undefined): readonly Aud
 }
 
 /** People know a token by its description. The ID of an auth method is its name. */
-function targetOf(table: AclTable, { id, name, description }: Named, action: string): AuditTarget {
+export function aclTarget(table: AclTable, { id, name, description }: Named, action: string): AuditTarget {
   return auditTarget({ kind: kinds[table], name: table === "tokens" ? description : name, id, action });
 }

@@ -1,5 +1,5 @@
 /** Passes the events of one sink to its files, and keeps a flood of refused requests in bounds. */
-import type { AuditEvent, LocalNode } from "../../adapters/plugin/mod.ts";
+import type { AuditEvent, AuditTarget, LocalNode } from "../../adapters/plugin/mod.ts";
 import type { AuditFile } from "./file.ts";
 import { formatLine } from "./line.ts";
 
@@ -47,7 +47,7 @@ export class FileSink {
       const line = formatLine(event, this.#node, droppedBefore);
       if (isLimited) this.#refusalBudget -= line.length;
       const { main, other } = this.#destinations;
-      const destination = event.outcome === "success" && !event.isAnonymous ? main : other;
+      const destination = !isLimited && isAuthenticatedWrite(event) ? main : other;
       await destination.append(line);
     } catch (error) {
       this.#dropped += droppedBefore + 1;
@@ -67,9 +67,20 @@ export class FileSink {
 /** True for the events that a caller without any permission could cause. */
 function needsNoPermission({ outcome, isAnonymous, errorCode, status = 0, targets }: AuditEvent): boolean {
   if (outcome === "denied") return true;
+  if (outcome === "success" && targets.some(isUnnamedQuery)) return true;
   // A client agent cannot tell whether a session existed. The server's event does.
   if (outcome === "success") return isAnonymous && targets.every(({ kind, action }) => kind === "session" && action === "delete");
 
   const isInvalid = errorCode === "rejected" || errorCode === "bad-request" || (status >= 400 && status < 500);
   return isAnonymous || (outcome === "failure" && isInvalid);
+}
+
+/** Any caller may create and delete these. Only a query with a name needs a permission. */
+function isUnnamedQuery({ kind, name, id }: AuditTarget): boolean {
+  return kind === "query" && name === id;
+}
+
+/** A login and the ACL bootstrap have no token, but they create one. */
+function isAuthenticatedWrite({ outcome, isAnonymous, targets }: AuditEvent): boolean {
+  return outcome === "success" && (!isAnonymous || targets.some(({ kind }) => kind === "token"));
 }

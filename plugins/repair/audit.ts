@@ -1,10 +1,36 @@
-/** Names the record that a repair affects, for the audit log. */
-import { type AuditTarget, auditTarget, maintenanceAction, type Repair } from "../../core/agent/internal.ts";
+/** Names the records that a repair affects, for the audit log. */
+import {
+  type AuditTarget,
+  checkTarget,
+  localCheckTarget,
+  localServiceTarget,
+  maintenanceAction,
+  type Repair,
+  removedServiceTargets,
+  type ServerContext,
+  serviceTarget,
+} from "../../core/agent/internal.ts";
+import type { AgentApi } from "../../core/plugin/mod.ts";
 
-export function repairTarget({ kind, node, id, enable = false }: Repair): AuditTarget {
-  if (kind === "maintenance") return { kind: "node", name: node, action: maintenanceAction(enable) };
-  if (kind.startsWith("check/")) return auditTarget({ kind: "check", name: "", id, action: kind.slice("check/".length), node });
+export interface RepairAuditContext {
+  readonly agent: AgentApi;
+  readonly server: ServerContext | undefined;
+}
+
+/** An agent knows the names on its own node, and a server knows those in the catalog. */
+export function repairTargets({ agent, server }: RepairAuditContext, repair: Repair): readonly AuditTarget[] {
+  const { kind, node, id, enable = false } = repair;
+  const isLocal = node === agent.config.nodeName;
+  const rows = server?.catalog.rows;
+  if (kind === "maintenance") return [{ kind: "node", name: node, action: maintenanceAction(enable) }];
+
+  if (kind.startsWith("check/")) {
+    const action = kind.slice("check/".length);
+    if (isLocal) return [localCheckTarget(agent, id, action)];
+    return [checkTarget(node, rows?.check(node, id) ?? { checkId: id, name: "" }, action)];
+  }
 
   const action = kind === "service/deregister" ? "delete" : maintenanceAction(enable);
-  return auditTarget({ kind: "service", name: "", id, action, node });
+  if (!isLocal) return [serviceTarget(node, rows?.service(node, id) ?? { id, service: "" }, action)];
+  return action === "delete" ? removedServiceTargets(agent, id) : [localServiceTarget(agent, id, action)];
 }

@@ -8,7 +8,7 @@ import {
   repairKinds,
   rpcMethods,
 } from "../../core/agent/internal.ts";
-import { type AgentApi, type InternalPlugin, inNetworks } from "../../core/plugin/mod.ts";
+import { type InternalPlugin, inNetworks } from "../../core/plugin/mod.ts";
 import {
   checkRunsJson,
   endpointBlockedReply,
@@ -23,7 +23,7 @@ import {
   parseWriteOptions,
   refuseNamespace,
 } from "../http/internal.ts";
-import { repairTarget } from "./audit.ts";
+import { type RepairAuditContext, repairTargets } from "./audit.ts";
 import { RepairDispatcher } from "./repair.ts";
 import { redeemProofMethod, repairMethod } from "./wire.ts";
 
@@ -41,16 +41,17 @@ export const repairPlugin: InternalPlugin = {
     extend(repairApi, repairs);
     extend(memberCallHandlers, (request, callerAddress) => repairs.onCall(request, callerAddress));
     for (const method of [
-      repairMethod((repair, token) => repairs.onForwarded(repair, token)),
+      repairMethod({ agent, server }, (repair, token) => repairs.onForwarded(repair, token)),
       redeemProofMethod((redemption) => repairs.redeem(redemption)),
     ])
       extend(rpcMethods, method);
-    const handle = (request: HttpRequest) => serve(agent, repairs, request);
+    const handle = (request: HttpRequest) => serve({ agent, server }, repairs, request);
     extend(httpRoutes, { path: "/v1/agent/on/", methods: ["GET", "PUT"], needs: "inside", handle });
   },
 };
 
-async function serve(agent: AgentApi, repairs: RepairDispatcher, request: HttpRequest): Promise<HttpReply> {
+async function serve(context: RepairAuditContext, repairs: RepairDispatcher, request: HttpRequest): Promise<HttpReply> {
+  const { agent } = context;
   const wanted = readPath(request.rest);
   const { method, path } = httpRequestOf(wanted);
   if (isEndpointBlocked(agent.config, path)) return endpointBlockedReply;
@@ -63,7 +64,7 @@ async function serve(agent: AgentApi, repairs: RepairDispatcher, request: HttpRe
     via: isOnThisMachine(request.from.host) ? [] : [request.from.host],
     sparesCatalog: isEndpointBlocked(agent.config, "/v1/catalog/deregister"),
   };
-  request.audit?.targets.push(repairTarget(repair));
+  request.audit?.targets.push(...repairTargets(context, repair));
   const { at, runs } = await repairs.carryOut(repair, parseWriteOptions(request, agent));
   return jsonReply(runs === undefined ? `{"At":"${at}"}` : checkRunsJson(runs), isPretty(request, agent));
 }

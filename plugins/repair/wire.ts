@@ -18,7 +18,7 @@ import {
   writeCall,
 } from "../../core/agent/internal.ts";
 import { AgentError, type ErrorCode, messageOf } from "../../core/plugin/mod.ts";
-import { repairTarget } from "./audit.ts";
+import { type RepairAuditContext, repairTargets } from "./audit.ts";
 import type { AuthorizationProof, RedeemProofRequest } from "./proofs.ts";
 
 const methods = { carryOut: "Repair.CarryOut", redeem: "Repair.Redeem" };
@@ -33,14 +33,17 @@ const keptCodes: readonly ErrorCode[] = [
   "storage-failed",
 ];
 
-export function repairMethod(carryOut: (repair: Repair, token: string) => Promise<RepairResult>): RpcMethod {
+export function repairMethod(
+  context: RepairAuditContext,
+  carryOut: (repair: Repair, token: string) => Promise<RepairResult>,
+): RpcMethod {
   return {
     name: methods.carryOut,
     needs: "inside",
     async handle(args, { audit }) {
       const reply = await runAndEncodeReply(() => {
         const repair = decodeRepair(args);
-        audit?.targets.push(repairTarget(repair));
+        audit?.targets.push(...repairTargets(context, repair));
         return carryOut(repair, args.text("Token"));
       });
       if (audit !== undefined) audit.errorCode = reply["Code"] as string | undefined;

@@ -41,9 +41,9 @@ export async function runHandler(
 ): Promise<string | undefined> {
   switch (handler.kind) {
     case "program":
-      return runProgram(handler.argv, handler.argv.map(redactUrls), news, ports, cancel);
+      return runProgram(handler.argv, handler.argv[0] ?? "", news, ports, cancel);
     case "script":
-      return runProgram({ line: handler.script, shell: "user" }, redactUrls(handler.script), news, ports, cancel);
+      return runProgram({ line: handler.script, shell: "user" }, programOf(handler.script), news, ports, cancel);
     case "http":
       return sendNews(handler.request, news, ports, cancel);
     default:
@@ -51,9 +51,15 @@ export async function runHandler(
   }
 }
 
+/** A command line that begins by setting a variable may begin with a secret. */
+function programOf(script: string): string {
+  return /^\s*\w+=/.test(script) ? "sh" : (script.trim().split(/\s/)[0] ?? "");
+}
+
+/** `shown` names the program in the log. Its arguments may be secrets. */
 async function runProgram(
   argv: CommandLine,
-  shown: string | readonly string[],
+  shown: string,
   { index, shown: state }: WatchUpdate,
   { processes, logger }: HandlerDependencies,
   cancel: Cancel,
@@ -108,7 +114,9 @@ async function sendNews(
     return error;
   }
   const watch = redactUrl(path);
-  const failed = (error: string): string => {
+  const failed = (message: string): string => {
+    // The parser takes the start of a password with "/" for a port.
+    const error = message.replace(/invalid port ".*"/, "invalid port");
     logger.log("error", "Failed to invoke http watch handler", { watch, error: redactUrls(error.replaceAll(path, watch)) });
     return withoutUrls(error.replaceAll(path, "URL"));
   };

@@ -82,7 +82,7 @@ describe("watches in a configuration directory", () => {
       line,
       `${index} {"Key":"redis/config",${indexes},"LockIndex":0,"Flags":18446744073709551615,"Value":"YTxi","Session":""}`,
     );
-    await agent.said(/\[DEBUG\] agent: watch handler output: watch_handler=\[\S+write.sh, key\] output="wrote key\\n"/);
+    await agent.said(/\[DEBUG\] agent: watch handler output: watch_handler=\S+write.sh output="wrote key\\n"/);
   });
 
   it("a service watch with the deprecated `handler` field runs its script and logs a warning", async () => {

@@ -144,6 +144,7 @@ describe("the audit events of a server and a client agent", () => {
     const failures = [
       ["PUT kv/b?cas=99", "1", "conflict"],
       ["PUT txn", [{ KV: { Verb: "cas", Key: "b", Index: 99 } }], "conflict"],
+      ["PUT operator/autopilot/configuration?cas=99999", {}, "conflict"],
       ["PUT session/create", { Node: "missing" }, "rejected"],
     ] as const;
     for (const [line, body, cause] of failures) {
@@ -287,11 +288,14 @@ describe("the audit events of a server and a client agent", () => {
       assert.deepEqual(await targetsOf("rpc", () => manage(client, line, body)), targets);
     });
 
-  it("a server's audit event has the name of a policy, query or session that is deleted by its ID", async () => {
+  it("a server's audit event has the name of a token, policy, query or session that is deleted by its ID", async () => {
     const policy = await manage(client, "PUT acl/policy", { Name: "old" });
     const query = await manage(client, "POST query", { Name: "old", Service: { Service: "pg" } });
     const session = await manage(client, "PUT session/create", { Name: "old", Node: "server" });
+    const legacy = await manage(client, "PUT acl/create", { Name: "old", Type: "client" });
+    const { AccessorID } = (await send(client, legacy.ID, "GET acl/token/self")).body;
     for (const [line, target] of [
+      [`PUT acl/destroy/${legacy.ID}`, `delete token old ${AccessorID}`],
       [`DELETE acl/policy/${policy.ID}`, `delete policy old ${policy.ID}`],
       [`DELETE query/${query.ID}`, `delete query old ${short(query.ID)}`],
       [`PUT session/destroy/${session.ID}`, `delete session old ${short(session.ID)}`],
@@ -312,6 +316,13 @@ describe("the audit events of a server and a client agent", () => {
       ["PUT agent/check/fail/c-2", undefined, ["set-critical check alive c-2"]],
       ["PUT agent/check/update/c-2", { Status: "passing" }, ["set-passing check alive c-2"]],
       ["PUT agent/check/deregister/c-2", undefined, ["delete check alive c-2"]],
+      ["PUT agent/check/register", { ID: "c-5", Name: "old", ServiceID: "i-2", TTL: "1h" }, ["set check old c-5"]],
+      [
+        "PUT agent/service/register?replace-existing-checks",
+        { Name: "shop", ID: "i-2", Port: 80, Connect },
+        ["set service shop i-2", `set ${sidecar}`, "set check proxy c-3", "delete check old c-5"],
+      ],
+      ["PUT agent/on/client/service/maintenance/i-2?enable=false", undefined, ["disable-maintenance service shop i-2"]],
       ["PUT agent/service/deregister/i-2", undefined, ["delete service shop i-2", `delete ${sidecar}`]],
     ] as const)
       assert.deepEqual(await targetsOf("http", () => manage(client, line, body)), targets);

@@ -42,7 +42,6 @@ import {
 import {
   type AgentConfig,
   AgentError,
-  type Cancel,
   CancelSource,
   type Clock,
   type Crypto,
@@ -54,6 +53,7 @@ import {
   text,
   unreachable,
 } from "../../../core/plugin/mod.ts";
+import { aclTarget } from "../audit.ts";
 import type { Authenticator } from "../login/login.ts";
 import { builtInPolicies, findBySecret, findRecord, newManagementToken } from "../records.ts";
 import type {
@@ -115,7 +115,7 @@ export class AclAdmin implements AclAdminApi {
     await store.fresh("default");
     if (!isPrimaryDatacenter(config) && this.#isGlobal(request, token))
       return this.#forward(config.acl.primaryDatacenter, request, options);
-    return this.#performHere(request, token || anonymousToken.secret, options.cancel);
+    return this.#performHere(request, token || anonymousToken.secret, options);
   }
 
   /** Undefined unless a token that is valid here has this secret. */
@@ -165,7 +165,11 @@ export class AclAdmin implements AclAdminApi {
     }
   }
 
-  async #performHere(request: Exclude<AclRequest, { readonly kind: "self" }>, secret: string, cancel?: Cancel): Promise<unknown> {
+  async #performHere(
+    request: Exclude<AclRequest, { readonly kind: "self" }>,
+    secret: string,
+    options: AclRequestOptions,
+  ): Promise<unknown> {
     const { config, raft, callLeader, replication } = this.#options;
     switch (request.kind) {
       case "put":
@@ -193,7 +197,7 @@ export class AclAdmin implements AclAdminApi {
       case "legacyPut":
       case "legacyDelete":
       case "legacyList":
-        return this.#performLegacy(request, secret, cancel);
+        return this.#performLegacy(request, secret, options);
       case "authorize":
       case "explain":
       case "suggest":
@@ -228,7 +232,7 @@ export class AclAdmin implements AclAdminApi {
     return this.#stored("tokens", token.id);
   }
 
-  async #performLegacy(request: LegacyRequest, secret: string, cancel?: Cancel): Promise<unknown> {
+  async #performLegacy(request: LegacyRequest, secret: string, { cancel, audit }: AclRequestOptions): Promise<unknown> {
     const options = this.#options;
     await this.#writer(secret);
     if (request.kind === "legacyList") {
@@ -244,9 +248,13 @@ export class AclAdmin implements AclAdminApi {
     const current = () => findBySecret(options, request.secret);
     if (request.kind === "legacyPut") {
       const row = async () => ({ table: "tokens", record: await buildLegacyToken(options, request, current()) }) as const;
-      return ((await this.#put(secret, current, row)) as TokenRecord).secret;
+      const stored = (await this.#put(secret, current, row)) as TokenRecord;
+      audit?.targets.push(aclTarget("tokens", stored, "set"));
+      return stored.secret;
     }
-    const id = current()?.id;
+    const token = current();
+    const id = token?.id;
+    if (token !== undefined) audit?.targets.push(aclTarget("tokens", token, "delete"));
     if (id === anonymousToken.accessor)
       throw new AgentError("permission-denied", { message: "Permission denied: Cannot delete anonymous token" });
     if (id !== undefined) await this.#write({ kind: "aclDelete", table: "tokens", id });

@@ -42,9 +42,9 @@ export function legacyHandlers(admin: AclAdminApi, clock: Clock): readonly Named
   return [
     [
       "ACL.Apply",
-      async (args, { cancel }) => {
+      async (args, { cancel, audit }) => {
         const draft = decodeLegacyDraft(args.fields("ACL"));
-        const options = { token: args.text("Token"), cancel };
+        const options = { token: args.text("Token"), cancel, audit };
         if (args.text("Op") === "set") return admin.perform({ kind: "legacyPut", ...draft }, options);
         if (args.text("Op") !== "delete") throw rejected("Invalid ACL Operation");
         await admin.perform({ kind: "legacyDelete", secret: draft.secret }, options);

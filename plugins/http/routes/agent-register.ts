@@ -18,6 +18,7 @@ import {
   maintenanceAction,
   registeredServiceTargets,
   removedServiceTargets,
+  replacedCheckTargets,
 } from "../../../core/api/local-audit.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
 import { sidecarOf } from "../../../core/config/definitions/sidecar.ts";
@@ -142,6 +143,7 @@ async function registerService(context: ApiContext, request: HttpRequest): Promi
   const replaceExistingChecks =
     query.has("replace-existing-checks") &&
     (query.get("replace-existing-checks") === "" || query.get("replace-existing-checks") === "true");
+  if (replaceExistingChecks) request.audit?.targets.push(...replacedCheckTargets(context.agent, definition));
   const permit = await demandService(context, request, definition);
   await context.agent.local.registerService(
     { ...definition, checks: definition.checks.map((check) => withOrigin(check, request)), token: readToken(request) ?? "" },

@@ -98,7 +98,10 @@ async function configure(context: ApiContext, request: HttpRequest): Promise<Htt
   }
   const index = parseUint64(query.get("cas"), 10);
   if ("error" in index) throw new HttpError(400, `Bad request: Error parsing cas value: ${index.error}`);
-  return booleanReply(await context.agent.autopilot.configure(settings, { ...where, index: Number(index.value) }), pretty);
+
+  const isApplied = await context.agent.autopilot.configure(settings, { ...where, index: Number(index.value) });
+  if (!isApplied && request.audit !== undefined) request.audit.errorCode = "conflict";
+  return booleanReply(isApplied, pretty);
 }
 
 async function readBody(request: HttpRequest): Promise<DecodedFields> {

@@ -152,6 +152,17 @@ describe("the lines of an audit sink", () => {
     assert.equal(await isRecorded(denied), true);
   });
 
+  it("an audit sink keeps logins in its main files, and the writes that need no permission in the others", async () => {
+    const files: string[] = [];
+    const destination = (name: string) => ({ append: async () => void files.push(name) });
+    const sink = new FileSink({ main: destination("main"), other: destination("other") }, { name: "n", datacenter: "dc1" });
+    await sink.record({ ...event, isAnonymous: true, targets: [{ kind: "token", name: "login", id: "1", action: "set" }] });
+    await sink.record({ ...event, targets: [{ kind: "query", name: "near", id: "1", action: "set" }] });
+    await sink.record({ ...event, targets: [{ kind: "query", name: "1", id: "1", action: "set" }] });
+    await sink.record({ ...event, isAnonymous: true, targets: [{ kind: "key", name: "a", action: "set" }] });
+    assert.deepEqual(files, ["main", "main", "other", "other"]);
+  });
+
   it("anonymous requests without a target, or with an unknown outcome, are rate limited in the audit log", async () => {
     const { isRecorded } = setUpSink();
     const targets = [{ kind: "key", name: "a", action: "set" }];

@@ -150,7 +150,7 @@ describe("configured watches", () => {
         stdin: pair(index),
       })),
     );
-    assert.deepEqual(scene.log, Array(2).fill("debug agent: watch handler output watch_handler=./go,now output=done"));
+    assert.deepEqual(scene.log, Array(2).fill("debug agent: watch handler output watch_handler=./go output=done"));
     await scene.host.stop(500);
   });
 
@@ -189,12 +189,12 @@ describe("configured watches", () => {
       await scene.change();
     }
     assert.deepEqual(scene.log, [
-      "error agent: Failed to run watch handler watch_handler=./go,now error=exit status 3",
-      "debug agent: watch handler output watch_handler=./go,now output=Captured 7 of 9000 bytes\n...\nthe end",
-      "error agent: Failed to run watch handler watch_handler=./go,now error=signal: killed",
-      "debug agent: watch handler output watch_handler=./go,now output=the end",
-      'error agent: Failed to run watch handler watch_handler=./go,now error=exec: "./go": executable file not found in $PATH',
-      "debug agent: watch handler output watch_handler=./go,now output=",
+      "error agent: Failed to run watch handler watch_handler=./go error=exit status 3",
+      "debug agent: watch handler output watch_handler=./go output=Captured 7 of 9000 bytes\n...\nthe end",
+      "error agent: Failed to run watch handler watch_handler=./go error=signal: killed",
+      "debug agent: watch handler output watch_handler=./go output=the end",
+      'error agent: Failed to run watch handler watch_handler=./go error=exec: "./go": executable file not found in $PATH',
+      "debug agent: watch handler output watch_handler=./go output=",
     ]);
     await scene.host.stop(500);
   });
@@ -227,8 +227,8 @@ describe("configured watches", () => {
     await scene.host.stop(500);
   });
 
-  it("a watch's log lines hide the password and the query of its handler's URLs", async () => {
-    const path = "http://user:secret@h/hook?key=secret";
+  it("a watch's log lines hide the password and the query of its URL, and the arguments of its program", async () => {
+    const path = "http://user:secret/secret#secret@h/hook?key=secret";
     const scene = await started(
       { type: "key", key: "a", handler_type: "http", http_handler_config: { path } },
       { type: "key", key: "a", args: ["curl", path] },
@@ -236,7 +236,7 @@ describe("configured watches", () => {
     scene.status = 503;
     await scene.change();
     assert.match(scene.log.join("\n"), /watch=http:\/\/h\/hook status=503/);
-    assert.match(scene.log.join("\n"), /watch_handler=curl,http:\/\/h\/hook output/);
+    assert.match(scene.log.join("\n"), /watch_handler=curl output/);
     assert.doesNotMatch(scene.log.join("\n"), /secret/);
     await scene.host.stop(500);
   });
