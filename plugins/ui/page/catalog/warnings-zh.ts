@@ -305,9 +305,9 @@ export const translations: Readonly<Record<string, WarningTranslation>> = {
       "请用有写权限的令牌重新注册。服务及其检查需要 service:write（`consul acl token create -service-identity=NAME`），节点的检查需要 node:write（-node-identity=NODE:DATACENTER）。对于文件中的定义，请设置它的 `token` 或 acl.tokens.config_file_service_registration，然后运行 consul reload。",
   },
   "registration-not-loaded": {
-    source: "ec0e242c",
+    source: "01a231bc",
     summary: "数据目录中某个服务或检查的文件已损坏，因此该服务或检查缺失。",
-    remedy: "请重新注册该服务或检查，可能缺少该检查的服务也会随之退出维护模式。如果不再需要，请将该文件移到别处并重启代理。",
+    remedy: "请重新注册该服务或检查，在此之前，可能缺少该检查的服务都处于故障状态。如果不再需要，请将该文件移到别处并重启代理。",
   },
   "reload-failed": {
     source: "82dffc52",
