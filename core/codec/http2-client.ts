@@ -13,6 +13,7 @@
 import { AgentError } from "../errors/errors.ts";
 import { type Bytes, concat, emptyBytes, utf8 } from "../values/bytes.ts";
 import { decodeHeaders, encodeHeaders, type Header } from "./hpack.ts";
+import { refusals } from "./http2-retry.ts";
 import { ValueReader } from "./value-stream.ts";
 
 const frameType = {
@@ -31,6 +32,11 @@ const acknowledgement = 0x1;
 const endHeaders = 0x4;
 const padded = 0x8;
 const withPriority = 0x20;
+
+/** Error codes (RFC 9113, section 7). */
+const noError = 0;
+const refusedStream = 7;
+const http1Required = 13;
 
 const frameHeadBytes = 9;
 /** A peer must not send longer frames unless it is allowed to. */
@@ -149,8 +155,10 @@ export class Http2Connection {
     while (!this.#hasResponseEnded) {
       const next = await this.#next();
       this.#responseBytes += next.payload.length;
-      if (next.type === frameType.resetStream)
-        throw http2Error(`the server refused the request with code ${uint32At(next.payload, 0)}`);
+      if (next.type === frameType.resetStream) {
+        const code = uint32At(next.payload, 0);
+        throw refusalError(`the server refused the request with code ${code}`, code, code === refusedStream);
+      }
       if (next.type !== frameType.data && next.type !== frameType.headers) continue;
 
       this.#hasResponseEnded = (next.flags & endStream) !== 0;
@@ -211,9 +219,10 @@ export class Http2Connection {
       const { type, flags, payload } = next;
       if (type === frameType.goAway) {
         // A server that shuts down gracefully still responds to the requests that it has accepted.
-        const willRespond = this.#hasRequest && uint32At(payload, 0) >= 1 && uint32At(payload, 4) === 0;
-        if (willRespond) continue;
-        throw http2Error(`the server closed the connection with code ${uint32At(payload, 4)}`);
+        const isAccepted = this.#hasRequest && uint32At(payload, 0) >= 1;
+        const code = uint32At(payload, 4);
+        if (isAccepted && code === noError) continue;
+        throw refusalError(`the server closed the connection with code ${code}`, code, code === noError);
       }
       if (this.#unsent.length > 0) this.#updateSendWindows(next);
       if ((flags & acknowledgement) !== 0 || (type !== frameType.settings && type !== frameType.ping)) return next;
@@ -266,6 +275,11 @@ function uint32At(payload: Bytes, at: number): number {
   return payload.length < at + 4 ? 0 : new DataView(payload.buffer, payload.byteOffset).getUint32(at);
 }
 
-function http2Error(message: string): AgentError {
-  return new AgentError("connection-closed", { message: `http2: ${message}` });
+function refusalError(message: string, code: number, isUnprocessed: boolean): AgentError {
+  if (code === http1Required) return http2Error(refusals.http1Required.reason, refusals.http1Required);
+  return http2Error(message, isUnprocessed ? refusals.unprocessed : undefined);
+}
+
+function http2Error(message: string, cause?: unknown): AgentError {
+  return new AgentError("connection-closed", { message: `http2: ${message}`, cause });
 }

@@ -76,6 +76,33 @@ describe("HTTP checks over HTTP/2", () => {
     assert.equal(await check(server, fields), "passing HTTP POST: 200 OK Output: 20000 200000");
   });
 
+  for (const [name, refusal] of [
+    ["a graceful GOAWAY", "0000080700000000000000000000000000"],
+    ["REFUSED_STREAM", "00000403000000000100000007"],
+  ] as const)
+    it(`an HTTP check over HTTP/2 repeats a request that the server has refused with ${name}, up to three times`, async () => {
+      const refusing = (count: number): Server => {
+        let left = count;
+        return async (connection) => {
+          if (left-- <= 0) return serving((stream) => respond(stream, "200", "up"))(connection);
+          connection.write(fromHex(`000000040000000000${refusal}`) as Bytes);
+          while ((await connection.read()) !== undefined);
+        };
+      };
+      assert.equal(await check(refusing(3)), "passing HTTP GET: 200 OK Output: up");
+      assert.match(await check(refusing(4)), /^critical .*http2: the server/);
+    });
+
+  it("an HTTP check uses HTTP/1.1 if the server refuses its request with HTTP_1_1_REQUIRED", async () => {
+    const server: Server = async (connection) => {
+      const isHttp2 = (await connection.read())?.[1] === "R".charCodeAt(0);
+      const refusal = fromHex("0000000400000000000000040300000000010000000d") as Bytes;
+      connection.write(isHttp2 ? refusal : utf8("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nup"));
+      while ((await connection.read()) !== undefined);
+    };
+    assert.equal(await check(server), "passing HTTP GET: 200 OK Output: up");
+  });
+
   it("an HTTP check over HTTP/2 passes when a graceful GOAWAY and an interim response come first", async () => {
     const settings = "000000040000000000";
     const goAwayAfterStream1 = "0000080700000000000000000100000000";

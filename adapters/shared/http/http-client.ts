@@ -1,5 +1,6 @@
 import { ByteReader } from "../../../core/codec/byte-reader.ts";
 import type { Header } from "../../../core/codec/hpack.ts";
+import { isRefusal, repeatIfUnprocessed } from "../../../core/codec/http2-retry.ts";
 import { AgentError, closedLocallyError, messageOf } from "../../../core/errors/errors.ts";
 import { type HttpUrl, redactUrl } from "../../../core/go/http-url.ts";
 import { pauseAwareClock } from "../../../core/ports/clock.ts";
@@ -108,9 +109,19 @@ async function exchangeOrRetry(
       if (!repeatable || cancel.aborted) throw error;
     }
   }
-  const opened = await connectAlongRoute(dependencies, route, request, endsAt - dependencies.clock.monotonic(), cancel);
-  if (opened.protocol === "h2") return exchangeOnce(request, route.url, opened, cancel);
-  return exchange(pool, request, route, { stream: opened, reader: new ByteReader(opened) }, cancel);
+
+  const connectAndExchange = async (sent: HttpClientRequest): Promise<HttpClientResponse> => {
+    const opened = await connectAlongRoute(dependencies, route, sent, endsAt - dependencies.clock.monotonic(), cancel);
+    if (opened.protocol === "h2") return exchangeOnce(sent, route.url, opened, cancel);
+    return exchange(pool, sent, route, { stream: opened, reader: new ByteReader(opened) }, cancel);
+  };
+  try {
+    return await repeatIfUnprocessed(() => connectAndExchange(request));
+  } catch (error) {
+    if (!isRefusal(error, "http1Required")) throw error;
+    // IIS requires HTTP/1.1 for Windows authentication and for optional client certificates.
+    return connectAndExchange({ ...request, offersHttp2: false });
+  }
 }
 
 /** The exchange on a connection of HTTP/2, which is never kept. */

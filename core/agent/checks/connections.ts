@@ -4,6 +4,7 @@
  */
 
 import { Http2Connection, type Http2Response } from "../../codec/http2-client.ts";
+import { repeatIfUnprocessed } from "../../codec/http2-retry.ts";
 import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { AgentError, messageOf } from "../../errors/errors.ts";
 import type { CheckOutcome, RunLimits } from "../../plugin/check-types.ts";
@@ -54,8 +55,10 @@ export async function runGrpc(ports: RunDependencies, definition: CheckDefinitio
   const service = slash < 0 ? "" : target.slice(slash + 1);
   const critical = (output: string): CheckOutcome => ({ status: "critical", output, certain: false });
   try {
-    const response = await connected(ports, { address, socketPath, secure, protocol: "h2" }, definition, limits, (stream) =>
-      new Http2Connection(stream).request(grpcHeaders(address, secure), healthRequest(service)),
+    const response = await repeatIfUnprocessed(() =>
+      connected(ports, { address, socketPath, secure, protocol: "h2" }, definition, limits, (stream) =>
+        new Http2Connection(stream).request(grpcHeaders(address, secure), healthRequest(service)),
+      ),
     );
     const failure = grpcFailure(response);
     if (failure !== undefined) return critical(failure);
