@@ -89,7 +89,7 @@ export type ConfigHost = Pick<
   Host,
   "readFile" | "stat" | "readDirectory" | "interfaces" | "allInterfaces" | "hostname" | "fileDescriptorsMax"
 > &
-  Partial<Pick<Host, "env" | "withSlashes">>;
+  Partial<Pick<Host, "env" | "readLink" | "withSlashes">>;
 
 /** No flags and no files. Callers spread it and add their own. */
 export const emptySources: ConfigSources = {
@@ -260,7 +260,8 @@ export async function configFilesAt(path: string, host: ConfigHost, givenFormat?
     const name = `${path.replace(/\/+$/, "")}/${entry}`;
     if ((await host.stat(name))?.kind === "directory") continue;
 
-    const format = givenFormat ?? formatOf(name);
+    // Consul goes by the name of a link's target.
+    const format = givenFormat ?? formatOf(name) ?? formatOf((await host.readLink?.(name)) ?? "");
     if (format === undefined) skipped.push(name);
     else files.push({ name, format });
   }

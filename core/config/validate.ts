@@ -37,6 +37,7 @@ export async function validateConfig(config: AgentConfig, options: ValidateOptio
   warnAboutDatacenterName(config.datacenter, warnings);
   refuseUnless(config.dataDir !== undefined || config.devMode || options.inMemory, "data_dir cannot be empty");
   checkUi(config, settings);
+  await warnAboutUnusedFiles(config, options);
   if (config.dataDir !== undefined) {
     const stat = await options.host.stat(config.dataDir).catch((error: unknown) => {
       throw new AgentError("config-invalid", { cause: error, message: `Error getting info on data_dir: ${messageOf(error)}` });
@@ -147,6 +148,20 @@ function checkAtStart(role: "server" | "client", settings: Settings): void {
   if (role === "client") return;
   const raft = settings.get("raft_protocol") as number;
   refuseUnless(raft >= 0 && raft <= 3, `${failed}Failed to start Raft: Protocol version ${raft} must be >= 1 and <= 3`);
+}
+
+/** Consul starts with these, too, but a file that the operator has named must not go unnoticed. */
+async function warnAboutUnusedFiles(
+  config: AgentConfig,
+  { settings, host, warnings, validateOnly }: ValidateOptions,
+): Promise<void> {
+  const uiDir = String(settings.get("ui_dir") ?? "");
+  const lacksUiDir = uiDir !== "" && !validateOnly && (await host.stat(uiDir).catch(() => undefined)) === undefined;
+  if (lacksUiDir) warnings.push(`ui_dir ${goQuote(uiDir)} does not exist, so the web UI is not available`);
+
+  const halves = [config.tls.rpc, config.tls.https].filter(({ certFile, keyFile }) => (certFile === "") !== (keyFile === ""));
+  for (const file of new Set(halves.map(({ certFile, keyFile }) => certFile || keyFile)))
+    warnings.push(`${goQuote(file)} is not used, because a certificate needs both cert_file and key_file`);
 }
 
 function checkUi(config: AgentConfig, settings: Settings): void {

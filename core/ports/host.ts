@@ -86,6 +86,8 @@ export interface Host {
   stat(path: string): Promise<FileStat | undefined>;
   /** Whether the last name in `path` is a symbolic link. False when nothing exists there. */
   isLink(path: string): Promise<boolean>;
+  /** The target of a symbolic link, as it is written there. Undefined for any other path. */
+  readLink?(path: string): Promise<string | undefined>;
   /** The names in the directory, sorted by bytes. */
   readDirectory(path: string): Promise<readonly string[]>;
   /** Creates a directory and its missing parents durably. Does nothing if it already exists. */

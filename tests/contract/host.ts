@@ -89,6 +89,8 @@ export function hostContract(subject: Subject<"host">, folder: string): void {
         assert.equal(text(await host.readFile(path("secret"))), "first");
         assert.equal(statSync(path("secret")).mode & 0o777, 0o600);
         assert.equal(await host.stat(path("target")), undefined);
+        assert.match((await host.readLink?.(path("link"))) ?? "", /target$/);
+        assert.equal(await host.readLink?.(path("secret")), undefined);
         assert.deepEqual(await Promise.all(["link", "secret", "target"].map((name) => host.isLink(path(name)))), [
           true,
           false,

@@ -52,6 +52,8 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
     writeFile: (path, content, mode) => writeFile(path, content, { flag: "w", mode }, inGoWords),
     createFile: (path, content, mode) => writeFile(path, content, { flag: "wx", mode }, inGoWords),
     isLink: (path) => inGoWords("lstat", path, () => isLink(path)),
+    readLink: (path) =>
+      inGoWords("readlink", path, async () => ((await isLink(path)) ? fs().promises.readlink(path) : undefined)),
     removeFile: (path) => inGoWords("remove", path, () => withSafeName(path, (safe) => fs().promises.unlink(safe))),
     renameFile: (from, to) =>
       inGoWords("rename", from, () => rename(from, to)).then(() => inGoWords("sync", to, () => syncName(to))),

@@ -175,6 +175,11 @@ export class LogFile {
    */
   async begin(): Promise<void> {
     const { host, clock } = this.#options;
+    // The reader of a named pipe would see its end after the first write, and the next would hang.
+    const existing = await host.stat(this.#path).catch(() => undefined);
+    const isSpecial = existing?.kind === "other" && !(await host.isLink(this.#path));
+    if (isSpecial && !this.#path.startsWith("/dev/")) throw new Error(`open ${this.#path}: not a regular file`);
+
     await host.appendFile(this.#path, emptyBytes, fileMode);
     // Earlier runs count, or an agent that restarts often would never rotate its file.
     this.#bytes = (await host.stat(this.#path))?.size ?? 0;

@@ -74,6 +74,11 @@ describe("a log file", () => {
     assert.deepEqual(Object.keys(await files()), ["my-2.txt", "my.txt"]);
   });
 
+  it("LogFile refuses a named pipe", async () => {
+    const host = { ...bound(new FakeHost()), stat: async () => ({ kind: "other", size: 0 }) as const };
+    await assert.rejects(async () => (await scene({ host })).file.begin(), /not a regular file/);
+  });
+
   it("LogFile does not rotate a symbolic link, such as /dev/stdout", async () => {
     const world = new FakeHost();
     const { file } = await scene({ host: { ...bound(world), isLink: async () => true }, rotateBytes: 1 });
@@ -134,8 +139,11 @@ describe("a log file", () => {
   }
 
   it("LogFile.begin rejects if the file cannot be created", async () => {
-    const failing = { appendFile: () => Promise.reject(new Error("open log/my-1.txt: permission denied")) };
-    await assert.rejects(scene({ host: failing as unknown as FakeHost }), /open log\/my-1.txt: permission denied/);
+    const failing = {
+      ...bound(new FakeHost()),
+      appendFile: () => Promise.reject(new Error("open log/my-1.txt: permission denied")),
+    };
+    await assert.rejects(scene({ host: failing }), /open log\/my-1.txt: permission denied/);
   });
 
   it("LogFile reports a write error once per outage, and records how many lines were lost", async () => {

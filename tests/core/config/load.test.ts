@@ -202,6 +202,19 @@ describe("config sources", () => {
     );
   });
 
+  it("loadConfig reads a symbolic link in a directory if only its target has a known extension", async () => {
+    const host = { ...configHost({ "d/link": 'node_name="linked"' }), readLink: async () => "../node.hcl" };
+    assert.equal((await loadConfig({ ...dev, files: ["d"] }, host)).nodeName, "linked");
+  });
+
+  it("loadConfig warns about a missing ui_dir, and about a certificate without its key", async () => {
+    const { warnings } = await loadConfig(hcl('ui_dir = "missing" cert_file = "agent.pem"'), configHost());
+    assert.deepEqual(warnings, [
+      'ui_dir "missing" does not exist, so the web UI is not available',
+      '"agent.pem" is not used, because a certificate needs both cert_file and key_file',
+    ]);
+  });
+
   it("loadConfig reads a directory's files in name order, skipping other extensions and subdirectories", async () => {
     const host = configHost({
       "d/b.hcl": 'node_name="b"',
