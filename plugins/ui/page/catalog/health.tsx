@@ -70,7 +70,7 @@ export function StateCell({ subject, class: look }: { subject: CatalogItem; clas
   const warning = useWorstWarning(subject);
   if (subject.health === "ok" && !isOutOfDate && !warning) return <td class={`fit no-phone faint ${look}`}>{healthLabels.ok}</td>;
   return (
-    <td class={`fit under ${look}`}>
+    <td class={`${warning ? "max" : "fit"} under ${look}`}>
       <div class="row-state">
         {isOutOfDate && <b class="medium">{t.outOfDate}</b>}
         {subject.health !== "ok" && (
