@@ -1,5 +1,5 @@
 /** HTTP checks of HTTPS servers that offer only HTTP/2, and gRPC checks at a Unix socket. */
-import { runGrpc } from "../../core/agent/checks/connections.ts";
+import { runGrpc, runHttp2Ping } from "../../core/agent/checks/connections.ts";
 import { runHttp } from "../../core/agent/checks/runs.ts";
 import type { CheckDefinition } from "../../core/config/definitions/definitions.ts";
 import type { Http2ServerStream } from "../../core/ports/http2.ts";
@@ -115,6 +115,25 @@ describe("HTTP checks over HTTP/2", () => {
     };
     assert.equal(await check(server), "passing HTTP GET: 200 OK Output: ");
   });
+});
+
+describe("h2ping and gRPC checks of a server that reloads", () => {
+  for (const [kind, run] of [
+    ["h2ping", runHttp2Ping],
+    ["grpc", runGrpc],
+  ] as const)
+    it(`a check of the type ${kind} connects again after a graceful GOAWAY, up to three times`, async () => {
+      let connections = 0;
+      const listener = await streams.listen({ host: "127.0.0.1", port: 0 }, async (connection) => {
+        connections++;
+        connection.write(fromHex("0000080700000000000000000000000000") as Bytes);
+        while ((await connection.read().catch(() => undefined)) !== undefined);
+        connection.abort(new Error("the server is done"));
+      });
+      await run(runtime, { ...noCheck, [kind]: formatAddress(listener.local), h2pingUseTls: false }, limits);
+      await listener.close();
+      assert.equal(connections, 4);
+    });
 });
 
 describe("gRPC checks at a Unix socket", () => {

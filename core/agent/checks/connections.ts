@@ -35,7 +35,7 @@ export async function runHttp2Ping(
 ): Promise<CheckOutcome> {
   const to = { address: definition.h2ping, secure: definition.h2pingUseTls, protocol: "h2" };
   try {
-    await connected(ports, to, definition, limits, (stream) => new Http2Connection(stream).ping());
+    await repeatIfUnprocessed(() => connected(ports, to, definition, limits, (stream) => new Http2Connection(stream).ping()));
     return { status: "passing", output: "HTTP2 ping was successful", certain: false };
   } catch (error) {
     return failureOutcome(error, false, `HTTP2 ping failed: ${messageOf(error)}`);
