@@ -7,6 +7,8 @@
  */
 import { serviceMaintenanceId } from "../../catalog/model/check-ids.ts";
 import type { CheckFields } from "../../catalog/model/records.ts";
+import { registrationNotLoaded } from "../../warnings/configuration.ts";
+import type { WarningSink } from "../../warnings/warnings.ts";
 import type { GroupCommit } from "./group-commit.ts";
 import type { LocalState } from "./local.ts";
 import type { LocalPersistence } from "./persisted.ts";
@@ -18,14 +20,24 @@ export function damagedCheckId(serviceId: string): string {
 
 export interface DamagedChecksOptions {
   readonly state: LocalState;
-  readonly persisted: Pick<LocalPersistence, "checkFileNames" | "damagedCheckFiles" | "moveDamagedCheckFile">;
+  readonly persisted: Pick<
+    LocalPersistence,
+    "checkFileNames" | "damagedCheckFiles" | "hasDamagedServiceFile" | "moveDamagedCheckFile"
+  >;
+  readonly warnings: WarningSink | undefined;
   readonly commits: Pick<GroupCommit, "alone">;
+}
+
+/** The damaged files that may hold checks of a service. */
+interface Claim {
+  readonly serviceId: string;
+  readonly files: readonly string[];
 }
 
 export class DamagedChecks {
   readonly #options: DamagedChecksOptions;
-  /** By the ID of each critical check, the damaged files that may hold checks of its service. */
-  readonly #files = new Map<string, readonly string[]>();
+  /** By the ID of each critical check. */
+  readonly #claims = new Map<string, Claim>();
 
   constructor(options: DamagedChecksOptions) {
     this.#options = options;
@@ -49,45 +61,58 @@ export class DamagedChecks {
 
     for (const serviceId of state.services.keys()) {
       const files = missing.filter((file) => (owners.get(file) ?? serviceId) === serviceId);
-      if (files.length === 0) continue;
-      this.#files.set(damagedCheckId(serviceId), files);
-      state.setCheck(criticalCheck(serviceId, files), "");
+      if (files.length > 0) this.#claim({ serviceId, files });
     }
     this.#moveAsideIfUnclaimed(damaged);
   }
 
-  /** A saved check replaces its damaged file. */
-  onCheckSaved(checkId: string): void {
-    if (this.#files.size === 0) return;
+  /** A saved check replaces its damaged file. Returns the function that undoes this. */
+  onCheckSaved(checkId: string): () => void {
+    if (this.#claims.size === 0) return () => {};
 
     const { state, persisted } = this.#options;
     const replaced = persisted.checkFileNames(checkId);
-    for (const [criticalId, files] of this.#files) {
+    const affected = [...this.#claims.values()].filter(({ files }) => files.some((file) => replaced.includes(file)));
+    for (const { serviceId, files } of affected) {
       const rest = files.filter((file) => !replaced.includes(file));
-      this.#files.set(criticalId, rest);
-      if (rest.length > 0) continue;
-      this.#files.delete(criticalId);
-      state.removeCheck(criticalId);
+      if (rest.length > 0) this.#claim({ serviceId, files: rest });
+      else {
+        this.#claims.delete(damagedCheckId(serviceId));
+        state.removeCheck(damagedCheckId(serviceId));
+      }
     }
+    return () => {
+      for (const claim of affected) if (state.services.has(claim.serviceId)) this.#claim(claim);
+    };
   }
 
   /** A critical check is removed with its service, with all its checks, or by an operator. */
   onCheckRemoved(checkId: string): void {
-    const files = this.#files.get(checkId);
-    if (files === undefined) return;
+    const claim = this.#claims.get(checkId);
+    if (claim === undefined) return;
 
-    this.#files.delete(checkId);
-    this.#moveAsideIfUnclaimed(files);
+    this.#claims.delete(checkId);
+    for (const file of this.#moveAsideIfUnclaimed(claim.files)) this.#options.warnings?.clear(registrationNotLoaded, file);
   }
 
-  /** At the next start, a file whose service is gone would make all other services critical. */
-  #moveAsideIfUnclaimed(files: readonly string[]): void {
+  #claim(claim: Claim): void {
+    this.#claims.set(damagedCheckId(claim.serviceId), claim);
+    this.#options.state.setCheck(criticalCheck(claim), "");
+  }
+
+  /**
+   * At the next start, a file whose service is gone would make all other services critical. Returns
+   * the files that it moves.
+   */
+  #moveAsideIfUnclaimed(files: readonly string[]): readonly string[] {
     const { persisted, commits } = this.#options;
-    const claims = [...this.#files.values()];
-    for (const file of files) {
-      const isClaimed = claims.some((claimed) => claimed.includes(file));
-      if (!isClaimed) void commits.alone(() => persisted.moveDamagedCheckFile(file));
-    }
+    // The service may only have failed to load, and may come back.
+    if (persisted.hasDamagedServiceFile()) return [];
+
+    const claims = [...this.#claims.values()];
+    const unclaimed = files.filter((file) => !claims.some((claim) => claim.files.includes(file)));
+    for (const file of unclaimed) void commits.alone(() => persisted.moveDamagedCheckFile(file));
+    return unclaimed;
   }
 }
 
@@ -96,7 +121,7 @@ function defaultCheckIds(serviceId: string, checksMax: number): readonly string[
   return [`service:${serviceId}`, ...numbered, serviceMaintenanceId(serviceId)];
 }
 
-function criticalCheck(serviceId: string, files: readonly string[]): CheckFields {
+function criticalCheck({ serviceId, files }: Claim): CheckFields {
   return {
     checkId: damagedCheckId(serviceId),
     name: "Damaged Check File",

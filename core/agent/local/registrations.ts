@@ -45,7 +45,7 @@ import type { ChecksDriver } from "../checks/driver.ts";
 import { truncateOutput } from "../checks/output.ts";
 import type { PluginCheckTypes } from "../checks/plugin-types.ts";
 import type { CentralConfig } from "./central-config.ts";
-import { DamagedChecks } from "./damaged-checks.ts";
+import { DamagedChecks, damagedCheckId } from "./damaged-checks.ts";
 import {
   checksOf,
   initialCheckFields,
@@ -93,6 +93,8 @@ export class Registrations implements LocalApi {
   readonly #deferred = new Map<string, Timer>();
   /** The IDs of the services that a `sidecar_service` has defined. */
   readonly #sidecars = new Set<string>();
+  /** The saved checks that were not loaded because their service was not, with its ID. */
+  readonly #orphanedChecks = new Map<string, string>();
   readonly #commits: GroupCommit;
   readonly #ttlStates: TtlStateWriter;
   readonly #damagedChecks: DamagedChecks | undefined;
@@ -106,8 +108,8 @@ export class Registrations implements LocalApi {
     this.#commits = new GroupCommit(options);
     this.#ttlStates = new TtlStateWriter(this.#commits);
     this.#savesTtlStates = options.persisted !== undefined;
-    const { state, persisted } = options;
-    this.#damagedChecks = persisted && new DamagedChecks({ state, persisted, commits: this.#commits });
+    const { state, persisted, warnings } = options;
+    this.#damagedChecks = persisted && new DamagedChecks({ state, persisted, warnings, commits: this.#commits });
   }
 
   get services(): ReadonlyMap<string, LocalService> {
@@ -252,12 +254,23 @@ export class Registrations implements LocalApi {
     const kept = new Set(checks.map(({ id }) => this.#state.checkId(id)));
     for (const { check } of replacesChecks ? this.#state.checksOf(fields.id) : this.#checksOfFormerOwner(accepted))
       if (!kept.has(check.checkId)) this.#deregisterCheck(files, check.checkId, { requester: definition.token });
+    this.#forgetOrphanedChecks(files, fields.id);
     this.#setService(accepted);
     files.saveService(definition, fields.id);
     for (const given of checks) {
       const check = { ...given, id: this.#state.checkId(given.id) };
       this.#addCheck(check, this.#state.checks.get(check.id)?.check);
       this.#saveCheck(files, check);
+      this.#damagedChecks?.onCheckSaved(check.id);
+    }
+  }
+
+  /** A new registration replaces a damaged one, whose checks must not return at the next start. */
+  #forgetOrphanedChecks(files: FileChanges, serviceId: string): void {
+    for (const [checkId, owner] of this.#orphanedChecks) {
+      if (!sameName(owner, serviceId)) continue;
+      this.#orphanedChecks.delete(checkId);
+      if (!this.#state.checks.has(checkId)) files.forgetCheck(checkId);
     }
   }
 
@@ -326,13 +339,17 @@ export class Registrations implements LocalApi {
     const isNew = !this.#state.checks.has(definition.id);
     if (isNew) this.#admit(sizeOf(definition));
     this.#addCheck(definition);
-    if (isNew) files.onFailure((undone) => this.#deregisterCheck(undone, definition.id));
+    const restoreCriticalChecks = this.#damagedChecks?.onCheckSaved(definition.id);
+    if (isNew)
+      files.onFailure((undone) => {
+        restoreCriticalChecks?.();
+        this.#deregisterCheck(undone, definition.id);
+      });
     this.#saveCheck(files, definition);
   }
 
   #saveCheck(files: FileChanges, definition: CheckDefinition): void {
     files.saveCheck(definition, this.#recordOf(definition));
-    this.#damagedChecks?.onCheckSaved(definition.id);
   }
 
   /** The record of a check as its file has it. */
@@ -353,6 +370,9 @@ export class Registrations implements LocalApi {
   }
 
   #requireKindAllowed(check: CheckDefinition, from: "remote" | "file"): void {
+    const reservedPrefix = damagedCheckId("");
+    if (check.id.toLowerCase().startsWith(reservedPrefix))
+      throw badRequest(`Check IDs that begin with "${reservedPrefix}" are reserved`);
     // This comes first, so that nobody enables scripts for a check that still could not run.
     if (from === "remote") this.#options.pluginTypes.requireBuiltIn(check);
     requireScriptAllowed(check, from, this.#options.config());
@@ -672,7 +692,10 @@ export class Registrations implements LocalApi {
 
   #loadKeptCheck(definition: CheckDefinition, obsolete: Obsolete): void {
     // The operator may restore the service's file, and it must not come back without its checks.
-    if (!this.#hasOwner(definition) && this.#options.persisted?.hasDamagedServiceFile()) return;
+    if (!this.#hasOwner(definition) && this.#options.persisted?.hasDamagedServiceFile()) {
+      this.#orphanedChecks.set(definition.id, definition.serviceId);
+      return;
+    }
 
     if (this.#state.checks.has(definition.id) || !this.#hasOwner(definition)) {
       obsolete.checks.push(definition.id);
@@ -726,6 +749,7 @@ export class Registrations implements LocalApi {
       );
       const { checkId: id, name, notes, serviceId } = check;
       this.#saveCheck(files, checkDefinition({ id, name, notes, serviceId, token }));
+      this.#damagedChecks?.onCheckSaved(id);
     } else this.#deregisterCheck(files, this.#state.checkId(check.checkId), { requester: token });
   }
 }

@@ -170,19 +170,50 @@ describe("a restart", () => {
     it(`a damaged check file is moved aside, and affects no service at the next start, after ${change}`, async () => {
       const { agent } = await restartWithDamagedCheck("service:web");
       await act(agent);
+      assert.deepEqual(agent.warnings.names, []);
       const { local, disk } = await restart(agent);
       assert.deepEqual([...local.checks.keys()], []);
       assert.match((await disk.list("checks/")).join(), /^checks\/\w+\.damaged$/);
     });
 
-  it("a service whose damaged file is restored has its checks again", async () => {
+  it("a service with a damaged check stays critical if the disk refuses the check's new registration", async () => {
+    const { agent, checks } = await restartWithDamagedCheck("service:web");
+    agent.disk.before = full;
+    await assert.rejects(agent.local.registerCheck(ttlCheck("service:web", { serviceId: "web" })), /Nothing was registered/);
+    assert.deepEqual(checks(), ["_damaged_check:web"]);
+  });
+
+  it("a check cannot have the ID that stands in for a damaged one", async () => {
+    await assert.rejects((await startAgent()).local.registerCheck(ttlCheck("_damaged_check:web")), /reserved/);
+  });
+
+  /** Restarts an agent with the service "web", after the files in these folders were emptied. */
+  async function restartWithDamagedFiles(...folders: readonly string[]) {
     const first = await agentWithWeb();
-    const [file = ""] = await first.disk.list("services/");
-    const content = await first.disk.get(file);
-    await first.disk.put(file, utf8(""));
-    const second = await restart(first);
-    await second.disk.put(file, content ?? utf8(""));
-    assert.deepEqual([...(await restart(second)).local.checks.keys()], ["c"]);
+    const [serviceFile = ""] = await first.disk.list("services/");
+    const content = (await first.disk.get(serviceFile)) ?? utf8("");
+    for (const folder of folders) for (const file of await first.disk.list(folder)) await first.disk.put(file, utf8(""));
+    const agent = await restart(first);
+    const checksAfterRestart = async () => [...(await restart(agent)).local.checks.keys()];
+    return { agent, restoreService: () => agent.disk.put(serviceFile, content), checksAfterRestart };
+  }
+
+  it("a service whose damaged file is restored has its checks again", async () => {
+    const { restoreService, checksAfterRestart } = await restartWithDamagedFiles("services/");
+    await restoreService();
+    assert.deepEqual(await checksAfterRestart(), ["c"]);
+  });
+
+  it("a service whose damaged file is restored is critical if the file of its check is damaged, too", async () => {
+    const { restoreService, checksAfterRestart } = await restartWithDamagedFiles("services/", "checks/");
+    await restoreService();
+    assert.deepEqual(await checksAfterRestart(), ["_damaged_check:web"]);
+  });
+
+  it("a service that is registered again after its file was damaged does not get its old checks back", async () => {
+    const { agent, checksAfterRestart } = await restartWithDamagedFiles("services/");
+    await agent.local.registerService(service("web", { checks: [ttlCheck("new")] }));
+    assert.deepEqual(await checksAfterRestart(), ["new"]);
   });
 
   it("a restart keeps one of two persisted services whose IDs differ only in case", async () => {
