@@ -134,8 +134,12 @@ function targetsOf(command: Command, known: KnownRecords): readonly AuditTarget[
       return command.updates.map(({ node }) => ({ kind: "coordinate", name: node, action: "set" }));
     case "kvHistorySet":
       return [{ kind: "key-history", name: command.prefix, action: command.isEnabled ? "enable" : "disable" }];
-    case "preparedQueryPut":
-      return [auditTarget({ kind: "query", name: command.query.name, id: shortId(command.query.id), action: "set" })];
+    case "preparedQueryPut": {
+      const { id } = command.query;
+      // An update may remove the name.
+      const name = command.query.name || known?.rows.preparedQuery(id)?.name;
+      return [auditTarget({ kind: "query", name, id: shortId(id), action: "set" })];
+    }
     case "preparedQueryDelete": {
       const name = known?.rows.preparedQuery(command.id)?.name;
       return [auditTarget({ kind: "query", name, id: shortId(command.id), action: "delete" })];

@@ -65,9 +65,10 @@ export class FileSink {
 }
 
 /** True for the events that a caller without any permission could cause. */
-function needsNoPermission({ outcome, isAnonymous, errorCode, status = 0, targets }: AuditEvent): boolean {
+function needsNoPermission({ protocol, outcome, isAnonymous, errorCode, status = 0, targets }: AuditEvent): boolean {
   if (outcome === "denied") return true;
-  if (outcome === "success" && targets.some(isUnnamedQuery)) return true;
+  // Over RPC, a caller without a token of its own may have a client agent's default token.
+  if (outcome === "success" && targets.some(isUnnamedQuery)) return isAnonymous || protocol !== "http";
   // A client agent cannot tell whether a session existed. The server's event does.
   if (outcome === "success") return isAnonymous && targets.every(({ kind, action }) => kind === "session" && action === "delete");
 

@@ -158,9 +158,10 @@ describe("the lines of an audit sink", () => {
     const sink = new FileSink({ main: destination("main"), other: destination("other") }, { name: "n", datacenter: "dc1" });
     await sink.record({ ...event, isAnonymous: true, targets: [{ kind: "token", name: "login", id: "1", action: "set" }] });
     await sink.record({ ...event, targets: [{ kind: "query", name: "near", id: "1", action: "set" }] });
-    await sink.record({ ...event, targets: [{ kind: "query", name: "1", id: "1", action: "set" }] });
+    for (const protocol of ["http", "rpc"] as const)
+      await sink.record({ ...event, protocol, targets: [{ kind: "query", name: "1", id: "1", action: "set" }] });
     await sink.record({ ...event, isAnonymous: true, targets: [{ kind: "key", name: "a", action: "set" }] });
-    assert.deepEqual(files, ["main", "main", "other", "other"]);
+    assert.deepEqual(files, ["main", "main", "main", "other", "other"]);
   });
 
   it("anonymous requests without a target, or with an unknown outcome, are rate limited in the audit log", async () => {
