@@ -101,6 +101,7 @@ export const bootstrapEntryRejected: WarningType = {
 
 // Replicas.
 
+/** Raised by a replica of `follow`. */
 export const followFailing: WarningType = {
   code: "follow-failing",
   severity: "critical",
@@ -110,6 +111,7 @@ export const followFailing: WarningType = {
 
 // The sync of Kubernetes Services.
 
+/** Raised by the leader while it cannot sync any Kubernetes Service. */
 export const kubernetesSyncFailing: WarningType = {
   code: "kubernetes-sync-failing",
   severity: "warning",
@@ -117,6 +119,7 @@ export const kubernetesSyncFailing: WarningType = {
   remedy: "Fix the error that the cause names. Check that the servers can reach the API server, and have its permissions.",
 };
 
+/** Raised by the leader while it skips some Kubernetes Services. */
 export const kubernetesServiceNotSynced: WarningType = {
   code: "kubernetes-service-not-synced",
   severity: "warning",
@@ -126,6 +129,7 @@ export const kubernetesServiceNotSynced: WarningType = {
 
 // Scheduled snapshots.
 
+/** Raised by the leader, which saves the snapshots of `snapshot_schedule`. */
 export const scheduledSnapshotsFailing: WarningType = {
   code: "scheduled-snapshots-failing",
   severity: "warning",
@@ -137,6 +141,7 @@ export const scheduledSnapshotsFailing: WarningType = {
 
 // Metrics servers.
 
+/** Raised for a metrics server in the block `telemetry`. */
 export const metricsSinkFailing: WarningType = {
   code: "metrics-sink-failing",
   severity: "warning",
