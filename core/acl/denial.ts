@@ -22,6 +22,7 @@ export function permissionDeniedError(accessor: string, { resource, action, name
 }
 
 const unknownTokenMessage = "ACL not found";
+const notBootstrappedMessage = `ACL system must be bootstrapped before making any requests that require authorization: ${unknownTokenMessage}`;
 
 /** The secret never belonged to a token, or its token has expired or was deleted. */
 export function unknownTokenError(): AgentError {
@@ -30,8 +31,11 @@ export function unknownTokenError(): AgentError {
 
 /** Like {@link unknownTokenError}, before the first token exists. Its message has the same end. */
 export function aclNotBootstrappedError(): AgentError {
-  const reason = "ACL system must be bootstrapped before making any requests that require authorization";
-  return new AgentError("permission-denied", { message: `${reason}: ${unknownTokenMessage}` });
+  return new AgentError("permission-denied", { message: notBootstrappedMessage });
+}
+
+export function isAclNotBootstrappedError(error: unknown): boolean {
+  return messageOf(error).endsWith(notBootstrappedMessage);
 }
 
 /**

@@ -132,14 +132,6 @@ export const autoEncryptRefused: WarningType = {
   causedBy: [certificateExpired, certificateNotYetValid],
 };
 
-export const autoEncryptDenied: WarningType = {
-  code: "auto-encrypt-denied",
-  severity: "warning",
-  summary: "The servers issue no certificate to this agent, because its agent token is missing, unknown or lacks node:write.",
-  remedy: "Create a token with `consul acl token create -node-identity=NODE:DATACENTER`, and set it as acl.tokens.agent.",
-  delay: misconfigurationDelay,
-};
-
 export const autoEncryptFailing: WarningType = {
   code: "auto-encrypt-failing",
   severity: "warning",
@@ -208,16 +200,26 @@ export const nodeIdConflict: WarningType = {
   severity: "critical",
   summary: "Another agent has the same node ID, probably because a data directory was copied.",
   remedy:
-    "The agent cannot tell which of the two is the copy. Find out, and leave the original running. If they are servers, save a snapshot first. Then stop the copy, move its data directory aside, remove node_id and bootstrap from its configuration, and start it again.",
+    "The agent cannot tell which of the two is the copy. Find out, and leave the original running. If they are servers, save a snapshot first. Then stop the copy, move its data directory aside, remove node_id and bootstrap from its configuration, and start it again. If it used a join code, give it a new one.",
   delay: misconfigurationDelay,
 };
 
 export const nodeNameConflict: WarningType = {
   code: "node-name-conflict",
   severity: "critical",
-  summary: "Another running agent has the same node name, so the cluster ignores this one.",
-  remedy: `Give this agent a unique node_name, and restart it. ${restartAdvice}`,
+  summary: "Another running agent has the same node name, so the cluster ignores this one. This machine may be a clone.",
+  remedy: `Give this agent a unique node_name, and restart it. If its data directory is a copy, also move that aside before the start. ${restartAdvice}`,
   delay: misconfigurationDelay,
+};
+
+export const autoEncryptDenied: WarningType = {
+  code: "auto-encrypt-denied",
+  severity: "warning",
+  summary: "The servers issue no certificate to this agent, because its agent token is missing, unknown or lacks node:write.",
+  remedy: "Create a token with `consul acl token create -node-identity=NODE:DATACENTER`, and set it as acl.tokens.agent.",
+  delay: misconfigurationDelay,
+  // A renamed copy of an agent has the token of the original.
+  causedBy: [nodeIdConflict],
 };
 
 export const discoveryFailing: WarningType = {
@@ -239,9 +241,10 @@ export const joinPortWrong: WarningType = {
 export const joinFailing: WarningType = {
   code: "join-failing",
   severity: "warning",
-  summary: "The agent cannot join the cluster, because its join addresses do not resolve or do not answer.",
+  summary:
+    "The agent cannot join the cluster, because its join addresses do not resolve or do not answer, or the network drops large packets (a wrong MTU).",
   remedy:
-    "Check retry_join, that agents run at those addresses, and that no firewall blocks their gossip port (TCP 8301 by default).",
+    "Check retry_join, that agents run at those addresses, and that no firewall blocks their gossip port (TCP 8301 by default). If the cause is a timeout although that port is open, test the MTU with `ping -M do -s 1472 ADDRESS`.",
   // Shorter than the delays of its consequences.
   delay: 12_000,
   causedBy: [discoveryFailing, joinPortWrong],

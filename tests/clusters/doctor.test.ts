@@ -403,6 +403,27 @@ describe("consul doctor", () => {
     assert.deepEqual(Object.keys(Findings[0]), ["Check", "Severity", "Problem", "Fix"]);
   });
 
+  it("`consul doctor` reports an exposed dev agent, and gossip that still accepts plaintext", async (test) => {
+    const agent = await start(test, {
+      args: ["-dev", `-encrypt=${btoa("k".repeat(32))}`, "-hcl=encrypt_verify_incoming = false"],
+    });
+    const { stdout } = await throughProxy(agent, [skipping()], (path, body) =>
+      path.includes("/agent/self")
+        ? [200, body.replace(/("HTTPAddrs":\s*\[\s*"tcp:..)127.0.0.1/, (_all, start) => `${start}0.0.0.0`)]
+        : undefined,
+    );
+    assert.match(stdout, /ACLs are off.*still accepts unencrypted gossip/s);
+  });
+
+  it("`consul doctor` reports a DNS token that finds only the services of its own node", async (test) => {
+    const agent = await start(test, { args: ["-dev", "-node=here", acls("deny")] });
+    await put(agent, "agent/service/register", { Name: "near", Port: 80 });
+    await put(agent, "catalog/register", { Node: "there", Address: "192.0.2.1", Service: { Service: "far", Port: 80 } });
+    const { SecretID } = await put(agent, "acl/token", { NodeIdentities: [{ NodeName: "here", Datacenter: "dc1" }] });
+    await put(agent, "agent/token/dns", { Token: SecretID });
+    await finds(agent, [root, insecure], /CRITICAL \(dns\): .* DNS finds no instance of far\./);
+  });
+
   it("`consul doctor` has only notes about a failed client agent and one of Consul, but warns of a server of Consul", async (test) => {
     const agent = await start(test);
     await finds(agent, [skipping()], /^No problems found/m);

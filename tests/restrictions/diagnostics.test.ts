@@ -1,5 +1,6 @@
 /** What metrics, warnings and the other routes for diagnosis reveal to a token. */
 import { text } from "../../core/values/bytes.ts";
+import { certificateRefused } from "../../core/warnings/network.ts";
 import { leadershipFailing } from "../../core/warnings/servers.ts";
 import { managementSecret } from "../support/acl.ts";
 import { assert, describe } from "../support/harness.ts";
@@ -100,6 +101,26 @@ describe("warnings", () => {
     await simulation.pass(20_000);
 
     const shown = JSON.stringify(await client.call("/v1/agent/warnings", { token: crypto.randomUUID() }));
+    assert.match(shown, /leadership-failing/);
+    assert.doesNotMatch(shown, /private/);
+  });
+
+  itInSimulation(
+    "an agent that cannot check tokens shows a warning that explains why, before it is critical",
+    async (simulation) => {
+      const client = simulation.add("client-1");
+      await client.restart([denyByDefault, 'performance { rpc_hold_timeout = "100ms" }']);
+      client.agent.warnings.raise({ ...certificateRefused, delay: 0 }, "a private cause");
+      assert.match(JSON.stringify(await client.call("/v1/agent/warnings", { token: "any" })), /certificate-refused/);
+    },
+  );
+
+  itInSimulation("a server whose ACLs are not bootstrapped shows its critical warnings without causes", async (simulation) => {
+    const server = await simulation.startServer('acl { enabled = true default_policy = "deny" }');
+    assert.equal((await server.request("/v1/agent/warnings", { token: managementSecret })).status, 403);
+
+    server.agent.warnings.raise({ ...leadershipFailing, delay: 0 }, "a private cause");
+    const shown = JSON.stringify(await server.call("/v1/agent/warnings", { token: managementSecret }));
     assert.match(shown, /leadership-failing/);
     assert.doesNotMatch(shown, /private/);
   });

@@ -632,7 +632,11 @@ export class AntiEntropy {
     if (denial !== undefined) return denial;
     if (!command.skipNodeUpdate) this.#warnings.onNodeWritten();
     if (service !== undefined) this.#warnings.onInSync("service", service.id);
-    for (const { check } of checks) this.#warnings.onInSync("check", check.checkId);
+    for (const entry of checks) {
+      const isLent = token === this.#tokenOf(undefined) && token !== this.#tokenOf(entry);
+      this.#warnings.onCheckSent(entry.check.checkId, isLent ? "agent" : "registrant");
+      this.#warnings.onInSync("check", entry.check.checkId);
+    }
     this.#nodeInSync = true;
     this.#owners.note(
       service ? [service] : [],

@@ -14,6 +14,8 @@ export class SyncWarnings {
   readonly #deniedRegistrations: WarningGroup;
   /** The servers' errors, by the ID of the service or check. */
   readonly #denials: Readonly<Record<Kind, Map<string, string>>> = { service: new Map(), check: new Map() };
+  /** The checks that are in the catalog only because the agent token has reported their failure. */
+  readonly #sentWithAgentToken = new Set<string>();
   #hasFailed = false;
   #isNodeDenied = false;
 
@@ -44,7 +46,14 @@ export class SyncWarnings {
 
   /** Called when the catalog is known to have the current state of a service or check. */
   onInSync(kind: Kind, id: string): void {
+    if (kind === "check" && this.#sentWithAgentToken.has(id)) return;
     this.#denials[kind].delete(id);
+  }
+
+  /** Call this before `onInSync`. The agent token cannot make a check passing again. */
+  onCheckSent(id: string, sender: "registrant" | "agent"): void {
+    if (sender === "agent") this.#sentWithAgentToken.add(id);
+    else this.#sentWithAgentToken.delete(id);
   }
 
   onSyncSucceeded(): void {
@@ -61,6 +70,8 @@ export class SyncWarnings {
   }
 
   #reportDenials(): void {
+    for (const id of this.#sentWithAgentToken) if (!this.#state.checks.has(id)) this.#sentWithAgentToken.delete(id);
+
     const problems: Problem[] = [];
     for (const kind of ["service", "check"] as const) {
       const registered = kind === "service" ? this.#state.services : this.#state.checks;

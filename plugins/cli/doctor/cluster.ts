@@ -1,7 +1,8 @@
 /** The checks of a cluster. The web UI decides by the same rules. */
 import { behindAfter } from "../../../core/api/store.ts";
 import { parseDuration } from "../../../core/go/duration.ts";
-import { formatAddress } from "../../../core/ports/net.ts";
+import { isLoopback } from "../../../core/go/ip.ts";
+import { formatAddress, parseAddress } from "../../../core/ports/net.ts";
 import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { procedures } from "../../../core/warnings/procedures.ts";
@@ -19,7 +20,7 @@ import { isPortOpen } from "../port-probe.ts";
 import { dns } from "./dns-token.ts";
 import { services } from "./health.ts";
 import { agents } from "./other-agents.ts";
-import { type AgentReader, tokenRequiredHint } from "./reader.ts";
+import { type AgentReader, type AgentSelfResponse, tokenRequiredHint } from "./reader.ts";
 import { commandArgument, durationText, formatNames, type Report, sanitizeText } from "./report.ts";
 import { reportsNoLeader } from "./warnings.ts";
 
@@ -41,11 +42,20 @@ export async function checkCluster(agent: AgentReader, report: Report, skipped: 
   await Promise.all(all.map((check) => report.attempt(check(agent, report, skipped))));
 }
 
+/** A dev agent that other machines can reach is as open as any other agent. */
+function isLocalDevAgent(self: AgentSelfResponse | null | undefined): boolean {
+  if (!self?.DebugConfig.DevMode) return false;
+
+  const { HTTPAddrs, HTTPSAddrs, SerfBindAddrLAN = "" } = self.DebugConfig;
+  const listeners = [...(HTTPAddrs ?? []), ...(HTTPSAddrs ?? []), SerfBindAddrLAN];
+  const addresses = listeners.filter((listener) => listener.startsWith("tcp://"));
+  return addresses.every((address) => isLoopback(parseAddress(address.slice("tcp://".length))?.host ?? ""));
+}
+
 /** Says what the run cannot see. Several checks need all members, so `-skip` does not apply. */
 async function visibility(agent: AgentReader, report: Report): Promise<void> {
   const self = await agent.self();
-  if (self?.DebugConfig.DevMode)
-    report.notes.push("This is a dev agent, so it needs no ACLs, TLS, gossip encryption or backups.");
+  if (isLocalDevAgent(self)) report.notes.push("This is a dev agent, so it needs no ACLs, TLS, gossip encryption or backups.");
   const seen = (await agent.read<Member[]>("/v1/agent/members"))?.length;
   // Consul 1.8 does not mark a filtered answer, and no agent does for the anonymous token.
   const isShort = self?.DebugConfig.ACLsEnabled && seen !== undefined && seen < Number(self.Stats.serf_lan?.members);
@@ -249,9 +259,10 @@ async function clock(agent: AgentReader, report: Report): Promise<void> {
 }
 
 async function acl(agent: AgentReader, report: Report): Promise<void> {
-  const config = (await agent.self())?.DebugConfig;
+  const self = await agent.self();
+  const config = self?.DebugConfig;
   const fix = `Give all agents and applications tokens before you deny by default, or their requests fail. Follow the steps in ${procedures.enableAcls}`;
-  if (config === undefined || (config.DevMode && !config.ACLsEnabled)) return;
+  if (config === undefined || (isLocalDevAgent(self) && !config.ACLsEnabled)) return;
   if (!config.ACLsEnabled) report.warning("acl", "ACLs are off, so anyone who reaches an agent can change everything.", fix);
   else if ((config.ACLResolverSettings ?? config).ACLDefaultPolicy !== "deny")
     report.warning("acl", "ACLs allow by default, so requests without a token can change keys and services.", fix);
@@ -262,7 +273,7 @@ async function tls(agent: AgentReader, report: Report): Promise<void> {
   if (!self) return;
   const { TLS, VerifyIncomingRPC, ...older } = self.DebugConfig;
   const { VerifyOutgoing, VerifyIncoming } = TLS?.InternalRPC ?? older;
-  if (self.DebugConfig.DevMode && !VerifyOutgoing) return;
+  if (isLocalDevAgent(self) && !VerifyOutgoing) return;
   const fix = `Enable TLS in three rounds, because a server that requires it cuts off the agents without it. Follow the steps in ${procedures.enableTls}`;
   if (!VerifyOutgoing) report.warning("tls", "TLS is off, so tokens and data cross the network unencrypted.", fix);
   else if (self.Config.Server && !VerifyIncoming && !VerifyIncomingRPC)
@@ -271,7 +282,14 @@ async function tls(agent: AgentReader, report: Report): Promise<void> {
 
 async function gossip(agent: AgentReader, report: Report): Promise<void> {
   const self = await agent.self();
-  if (!self || self.DebugConfig.DevMode || self.Stats.serf_lan?.encrypted === "true") return;
+  if (!self || isLocalDevAgent(self)) return;
+
+  if (self.Stats.serf_lan?.encrypted === "true") {
+    if (self.DebugConfig.StaticRuntimeConfig?.EncryptVerifyIncoming !== false) return;
+    const problem = "The agent still accepts unencrypted gossip, so anyone who reaches it can join.";
+    report.warning("gossip", problem, `Finish the remaining rounds in ${procedures.encryptGossip}`);
+    return;
+  }
   const fix = `Add a key in three rounds of restarts, because setting only encrypt splits a running cluster. Follow the steps in ${procedures.encryptGossip}`;
   report.warning("gossip", "Gossip is not encrypted, so anyone who reaches an agent can join.", fix);
 }

@@ -51,6 +51,10 @@ export interface AgentSelfResponse {
     readonly DNSDomain?: string;
     readonly DNSOnlyPassing?: boolean;
     readonly DevMode?: boolean;
+    readonly HTTPAddrs?: readonly string[] | null;
+    readonly HTTPSAddrs?: readonly string[] | null;
+    readonly SerfBindAddrLAN?: string;
+    readonly StaticRuntimeConfig?: { readonly EncryptVerifyIncoming?: boolean };
     readonly VerifyIncoming?: boolean;
     readonly VerifyIncomingRPC?: boolean;
     readonly VerifyOutgoing?: boolean;

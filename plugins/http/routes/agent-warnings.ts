@@ -2,11 +2,12 @@
  * /v1/agent/warnings has the current problems of this agent, and /v1/agent/members/warnings those
  * of all agents of its datacenter. Consul lacks both routes.
  */
-import { isUncheckedTokenError } from "../../../core/acl/denial.ts";
+import { isAclNotBootstrappedError, isUncheckedTokenError } from "../../../core/acl/denial.ts";
 import type { AgentApi } from "../../../core/api/agent.ts";
 import type { NodeWarnings } from "../../../core/api/cluster-warnings.ts";
 import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";
-import { isPluginCode, type Warning } from "../../../core/warnings/warnings.ts";
+import { noLeader } from "../../../core/warnings/network.ts";
+import { isCausedBy, isPluginCode, type Warning } from "../../../core/warnings/warnings.ts";
 import { aclFilteredHeaders, agentRead, callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, Route } from "../extension.ts";
@@ -26,8 +27,11 @@ async function listWarnings(agent: AgentApi, request: HttpRequest): Promise<Http
     // The same permission shows these causes in the log, through /v1/agent/monitor.
     agent.acl.demand(await callerOf(agent, request), { ...agentRead, name: agent.config.nodeName });
   } catch (error) {
+    const shown = withoutDetails(agent.warnings.list());
+    // A server that has started a second cluster by mistake knows no token at all.
+    if (isAclNotBootstrappedError(error) && shown.length > 0) return reply(shown);
     if (!isUncheckedTokenError(error)) throw error;
-    return reply(withoutDetails(agent.warnings.list()), ["X-Consul-Results-Filtered-By-Acls", "true"]);
+    return reply(shown, ["X-Consul-Results-Filtered-By-Acls", "true"]);
   }
   return reply(agent.warnings.list());
 }
@@ -35,10 +39,12 @@ async function listWarnings(agent: AgentApi, request: HttpRequest): Promise<Http
 /**
  * A problem that keeps an agent from reaching its servers also keeps it from checking tokens. So
  * that an operator can still learn of it, any caller then gets the fixed texts of the critical
- * warnings.
+ * warnings, and of those that can cause the lack of a leader.
  */
 function withoutDetails(warnings: readonly Warning[]): readonly Warning[] {
-  const shown = warnings.filter(({ code, severity }) => severity === "critical" && !isPluginCode(code));
+  const shown = warnings.filter(
+    ({ code, severity }) => (severity === "critical" || isCausedBy(noLeader, { code })) && !isPluginCode(code),
+  );
   const byCode = new Map(shown.map((warning) => [warning.code, { ...warning, subject: "", cause: "" }]));
   return [...byCode.values()];
 }

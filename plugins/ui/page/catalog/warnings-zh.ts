@@ -167,9 +167,10 @@ export const translations: Readonly<Record<string, WarningTranslation>> = {
     remedy: "请改正 retry_join，或其提供程序的配置和凭据。",
   },
   "join-failing": {
-    source: "d0f1d2a4",
-    summary: "代理无法加入集群，因为加入地址无法解析或没有响应。",
-    remedy: "请检查 retry_join，确认这些地址上有代理在运行，且防火墙没有拦截其 gossip 端口（默认为 TCP 8301）。",
+    source: "3c11540e",
+    summary: "代理无法加入集群，因为加入地址无法解析或没有响应，或者网络丢弃了较大的数据包（MTU 有误）。",
+    remedy:
+      "请检查 retry_join，确认这些地址上有代理在运行，且防火墙没有拦截其 gossip 端口（默认为 TCP 8301）。如果端口已开放而原因是超时，请用 `ping -M do -s 1472 ADDRESS` 测试 MTU。",
   },
   "join-port-wrong": {
     source: "a753176c",
@@ -258,15 +259,15 @@ export const translations: Readonly<Record<string, WarningTranslation>> = {
     remedy: `请使用原有的数据目录启动已停止的服务器。只有在多数服务器永久丢失时，才参照 ${procedures.lostMajority}`,
   },
   "node-id-conflict": {
-    source: "1bd13fb6",
+    source: "8cbcdc17",
     summary: "另一个代理使用了相同的节点 ID，可能是因为数据目录被复制过。",
     remedy:
-      "代理无法判断哪一个是副本。请先查明，并让原节点保持运行。如果它们是服务器，请先保存快照。然后停止副本，将其数据目录移到别处，从其配置中去掉 node_id 和 bootstrap，再重新启动它。",
+      "代理无法判断哪一个是副本。请先查明，并让原节点保持运行。如果它们是服务器，请先保存快照。然后停止副本，将其数据目录移到别处，从其配置中去掉 node_id 和 bootstrap，再重新启动它。如果它使用了加入码，请为它生成一个新的加入码。",
   },
   "node-name-conflict": {
-    source: "908e1202",
-    summary: "另一个运行中的代理使用了相同的节点名称，因此集群忽略了此代理。",
-    remedy: `请为此代理设置唯一的 node_name，然后重启它。${restartAdvice}`,
+    source: "7ae056a0",
+    summary: "另一个运行中的代理使用了相同的节点名称，因此集群忽略了此代理。此机器可能是克隆的。",
+    remedy: `请为此代理设置唯一的 node_name，然后重启它。如果它的数据目录是复制来的，请在启动前将该目录也移到别处。${restartAdvice}`,
   },
   "peer-unreachable": {
     source: "5aa889cd",

@@ -183,6 +183,18 @@ describe("a restart", () => {
     assert.deepEqual(checks(), ["_damaged_check:web"]);
   });
 
+  it("registration-denied lasts while only the agent token reports a check's failure", async () => {
+    const { local, servers, warnings, clock } = await agentWithWeb({ token: "deleted" });
+    servers.fail(/as deleted/);
+    await local.updateTtl("c", "critical", "");
+    await clock.advance(hour / 2);
+    assert.deepEqual([servers.rows, warnings.names], ["web c=critical", ["registration-denied check c"]]);
+
+    await local.registerService(service("web", { token: "new", checks: [ttlCheck("c")] }));
+    await settle();
+    assert.deepEqual(warnings.names, []);
+  });
+
   it("a check cannot have the ID that stands in for a damaged one", async () => {
     await assert.rejects((await startAgent()).local.registerCheck(ttlCheck("_damaged_check:web")), /reserved/);
   });
