@@ -120,7 +120,7 @@ describe("a standalone Durable Object", () => {
     assert.equal((await edge.get("/v1/health/checks/web"))[0].Status, "critical");
   });
 
-  it("a Durable Object's HTTP check drops secret headers on redirect and closes an endless response", async (test) => {
+  it("a Durable Object's HTTP check drops its token on a redirect to another port, and closes an endless response", async (test) => {
     let names: readonly string[] = [];
     const other = await listen(test, (request, response) => {
       response.on("close", () => (names = Object.keys(request.headers))).write(new Uint8Array(4 * 1024 * 1024));
@@ -136,7 +136,8 @@ describe("a standalone Durable Object", () => {
           ({ length }) => length > 0,
         )
       ).filter((name) => /^(?:x-|cookie)/.test(name)),
-      ["x-plain"],
+      // As in Go, a cookie belongs to the host, whatever the port.
+      ["cookie", "x-plain"],
     );
   });
 
