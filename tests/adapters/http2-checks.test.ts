@@ -55,8 +55,11 @@ describe("HTTP checks over HTTP/2", () => {
 
   it("an HTTP check over HTTP/2 follows a redirect, and is critical for status 503", async () => {
     const server = serving(async (stream) => {
-      if (headerOf(stream, ":path") === "/health") stream.respond([":status", "302", "location", "/other"], "nothing");
-      else await respond(stream, "503", "down");
+      if (headerOf(stream, ":path") !== "/health") return respond(stream, "503", "down");
+
+      stream.respond([":status", "302", "location", "/other"], "nothing");
+      // The server resets a stream that its handler has not ended.
+      await stream.end();
     });
     assert.equal(await check(server), "critical HTTP GET: 503 Service Unavailable Output: down");
   });

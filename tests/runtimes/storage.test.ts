@@ -177,7 +177,7 @@ describe("the WAL on disk", () => {
           assert.deepEqual(entries, written, `byte ${at}`);
         } catch (error) {
           assert.ok(error instanceof AgentError && error.code === "wal-corrupt", `byte ${at}: ${String(error)}`);
-          assert.match(error.message, new RegExp(`${name} is corrupt at byte \\d+: .*Restore the data directory`));
+          assert.match(error.message, new RegExp(`${name} is corrupt at byte \\d+: .*Keep the data directory`));
         }
       }
     }));
@@ -253,7 +253,7 @@ describe("the WAL on disk", () => {
       await assert.rejects(openLog(directory), {
         code: "wal-corrupt",
         message:
-          /0000000000000001\.wal is corrupt at byte 512: it ends before record 1, although records up to 1 were synced to disk\. Restore/,
+          /0000000000000001\.wal is corrupt at byte 512: it ends before record 1, although records up to 1 were synced to disk\. Keep the data directory/,
       });
     }));
 
