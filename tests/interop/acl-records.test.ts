@@ -58,6 +58,12 @@ describe("the records of ACLs in our agent and in Consul 1.8.7", { skip }, () =>
         `-join=127.0.0.1:${server().ports.serfLan}`,
       ]);
       await client.said(/\(LAN\) joined/);
+      // A client of Consul 1.8 denies tokens with roles until it has left its legacy mode.
+      await eventually(
+        "the client uses the current ACL system",
+        async () => /"acls":\s*"1"/.test((await client.request("GET", `/v1/agent/self?token=${managementSecret}`)).body),
+        () => client.output,
+      );
       const call = apiOf(client);
       await checkEveryRecord(call, "mixed");
       await call("PUT policy", { Name: "agent", Rules: 'agent "client" { policy = "read" }' });
