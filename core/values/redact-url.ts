@@ -3,7 +3,7 @@
 /** A user and a password, which may contain "/", "?" or "#" by mistake. A number is a port. */
 const userAndPassword = /^([^/]*\/\/)?[^/?#@:[]*:(?!\/\/|\d*(?:[/?#]|$))[^@]*@/;
 
-export function redactUrl(url: string): string {
+export function withoutUserAndQuery(url: string): string {
   return url
     .replace(userAndPassword, "$1")
     .replace(/[?#].*/s, "")

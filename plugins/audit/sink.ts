@@ -69,8 +69,11 @@ function needsNoPermission({ protocol, outcome, isAnonymous, errorCode, status =
   if (outcome === "denied") return true;
   // Over RPC, a caller without a token of its own may have a client agent's default token.
   if (outcome === "success" && targets.some(isUnnamedQuery)) return isAnonymous || protocol !== "http";
-  // A client agent cannot tell whether a session existed. The server's event does.
-  if (outcome === "success") return isAnonymous && targets.every(({ kind, action }) => kind === "session" && action === "delete");
+  if (outcome === "success") {
+    // Anybody may destroy a session that does not exist, and a client agent cannot tell if it did.
+    const mayHaveChangedNothing = targets.every(({ kind, action }) => kind === "session" && action === "delete");
+    return isAnonymous && mayHaveChangedNothing;
+  }
 
   const isInvalid = errorCode === "rejected" || errorCode === "bad-request" || (status >= 400 && status < 500);
   return isAnonymous || (outcome === "failure" && isInvalid);

@@ -10,7 +10,7 @@ import type { CommandLine, ProcessResult } from "../../core/ports/process-runner
 import type { Cancel } from "../../core/types/cancel.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { type Bytes, text, utf8 } from "../../core/values/bytes.ts";
-import { redactUrl, redactUrls } from "../../core/values/redact-url.ts";
+import { redactUrls, withoutUserAndQuery } from "../../core/values/redact-url.ts";
 import type { HttpHandlerConfig, WatchHandler } from "./definition.ts";
 import type { WatchUpdate } from "./watch.ts";
 
@@ -113,7 +113,7 @@ async function sendNews(
     logger.log("error", "Failed to setup http watch", { error });
     return error;
   }
-  const watch = redactUrl(path);
+  const watch = withoutUserAndQuery(path);
   const failed = (message: string): string => {
     // The parser takes the start of a password with "/" for a port.
     const error = message.replace(/invalid port ".*"/, "invalid port");

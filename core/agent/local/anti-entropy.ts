@@ -390,9 +390,9 @@ export class AntiEntropy {
   }
 
   /**
-   * True if another check may take the place of a removed one. That must reach the catalog first,
-   * or the service would be listed as healthy in between. But a row with a local check's ID has to
-   * make room for it.
+   * True if a new check may replace this removed one. The new check must reach the catalog first,
+   * or the service would be listed as healthy in between. False if both have the same ID, because a
+   * later removal would delete the new check.
    */
   #mayBeReplaced(checkId: string): boolean {
     if (this.#state.checks.has(checkId)) return false;
@@ -462,8 +462,8 @@ export class AntiEntropy {
     const tokens = requester === undefined ? [ownToken, agentToken] : [requester || agentToken, agentToken, ownToken];
     let denial: Denial;
     for (const token of new Set(tokens)) {
-      const isLent = token !== ownToken && token !== requester;
-      if (isLent && (await this.#ownerOf(entry)) !== "same") continue;
+      const isFallback = token !== ownToken && token !== requester;
+      if (isFallback && (await this.#ownerOf(entry)) !== "same") continue;
 
       denial = await removeWith(token);
       if (denial === undefined) break;
@@ -483,9 +483,9 @@ export class AntiEntropy {
     // A maintenance check created through another agent has no token, so it uses that of its
     // service or node. So does the check that stands in for a damaged one.
     const check = entry?.token === "" && "check" in entry ? entry.check : undefined;
-    const isOwn =
+    const usesOwnerToken =
       check !== undefined && [maintenanceIdOf(check.serviceId), damagedCheckId(check.serviceId)].includes(check.checkId);
-    const registrant = isOwn ? this.#state.services.get(check.serviceId) : entry;
+    const registrant = usesOwnerToken ? this.#state.services.get(check.serviceId) : entry;
     return registrant === undefined ? tokens.get("agent") : catalogSyncTokenOf(registrant, tokens);
   }
 
@@ -633,8 +633,8 @@ export class AntiEntropy {
     if (!command.skipNodeUpdate) this.#warnings.onNodeWritten();
     if (service !== undefined) this.#warnings.onInSync("service", service.id);
     for (const entry of checks) {
-      const isLent = token === this.#tokenOf(undefined) && token !== this.#tokenOf(entry);
-      this.#warnings.onCheckSent(entry.check.checkId, isLent ? "agent" : "registrant");
+      const isFallback = token === this.#tokenOf(undefined) && token !== this.#tokenOf(entry);
+      this.#warnings.onCheckSent(entry.check.checkId, isFallback ? "agent" : "registrant");
       this.#warnings.onInSync("check", entry.check.checkId);
     }
     this.#nodeInSync = true;

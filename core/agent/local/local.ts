@@ -29,7 +29,8 @@ export interface Removal {
   /** True if its check was critical for too long. */
   readonly isReaped?: boolean;
   /**
-   * The secret of the caller who asked for it, or "" if that is unknown. Undefined if nobody did.
+   * The token of the caller who asked for the removal, or "" if this agent does not have it.
+   * Undefined if the agent itself decided on the removal.
    */
   readonly requester?: string | undefined;
 }

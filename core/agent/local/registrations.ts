@@ -93,7 +93,7 @@ export class Registrations implements LocalApi {
   readonly #deferred = new Map<string, Timer>();
   /** The IDs of the services that a `sidecar_service` has defined. */
   readonly #sidecars = new Set<string>();
-  /** The saved checks that were not loaded because their service was not, with its ID. */
+  /** Maps the ID of each saved check whose service could not be loaded to that service's ID. */
   readonly #orphanedChecks = new Map<string, string>();
   readonly #commits: GroupCommit;
   readonly #ttlStates: TtlStateWriter;
@@ -298,7 +298,7 @@ export class Registrations implements LocalApi {
     if (addressError !== undefined) throw rejected(addressError);
     const fields = serviceFields(definition);
     const checks = checksOf(definition, fields);
-    for (const check of checks) this.#requireKindAllowed(check, from);
+    for (const check of checks) this.#requireCheckAllowed(check, from);
     if (invalidDnsName.test(fields.service)) {
       this.#options.logger.log(
         "warn",
@@ -362,14 +362,14 @@ export class Registrations implements LocalApi {
   /** Completes a check that stands alone. Throws if this agent cannot or may not have it. */
   #acceptCheck(given: CheckDefinition, from: "remote" | "file", services: SidecarPortUsage["services"]): CheckDefinition {
     const definition = { ...given, id: idOf(given) };
-    this.#requireKindAllowed(definition, from);
+    this.#requireCheckAllowed(definition, from);
     if (definition.serviceId !== "" && !services.has(definition.serviceId)) {
       throw missingServiceOfCheckError(definition.serviceId);
     }
     return definition;
   }
 
-  #requireKindAllowed(check: CheckDefinition, from: "remote" | "file"): void {
+  #requireCheckAllowed(check: CheckDefinition, from: "remote" | "file"): void {
     const reservedPrefix = damagedCheckId("");
     if (check.id.toLowerCase().startsWith(reservedPrefix))
       throw badRequest(`Check IDs that begin with "${reservedPrefix}" are reserved`);
