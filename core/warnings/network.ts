@@ -339,7 +339,8 @@ export const noKnownServers: WarningType = {
   code: "no-known-servers",
   severity: "critical",
   summary: "The agent knows no running server, so its requests fail and its health data is out of date.",
-  remedy: "Start the servers, and list their addresses in retry_join or run `consul join ADDRESS`.",
+  remedy:
+    "If the agent has just started, its first attempt to join may still be running, so check again in 30 seconds. Otherwise start the servers, and list their addresses in retry_join or run `consul join ADDRESS`.",
   causedBy: [...joinRefusals, joinFailing, discoveryFailing],
 };
 

@@ -7,6 +7,7 @@
  */
 import { serviceMaintenanceId } from "../../catalog/model/check-ids.ts";
 import type { CheckFields } from "../../catalog/model/records.ts";
+import { defaultCheckId } from "../../config/definitions/definitions.ts";
 import { registrationNotLoaded } from "../../warnings/configuration.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 import type { GroupCommit } from "./group-commit.ts";
@@ -55,7 +56,7 @@ export class DamagedChecks {
 
     const owners = new Map<string, string>();
     for (const serviceId of state.services.keys()) {
-      const checkIds = defaultCheckIds(serviceId, state.checksOf(serviceId).length + missing.length);
+      const checkIds = possibleCheckIds(serviceId, state.checksOf(serviceId).length + missing.length);
       for (const file of checkIds.flatMap((id) => persisted.checkFileNames(id))) owners.set(file, serviceId);
     }
 
@@ -116,9 +117,9 @@ export class DamagedChecks {
   }
 }
 
-function defaultCheckIds(serviceId: string, checksMax: number): readonly string[] {
-  const numbered = Array.from({ length: checksMax }, (_, index) => `service:${serviceId}:${index + 1}`);
-  return [`service:${serviceId}`, ...numbered, serviceMaintenanceId(serviceId)];
+function possibleCheckIds(serviceId: string, checksMax: number): readonly string[] {
+  const numbered = Array.from({ length: checksMax }, (_, index) => defaultCheckId(serviceId, index + 1));
+  return [defaultCheckId(serviceId), ...numbered, serviceMaintenanceId(serviceId)];
 }
 
 function criticalCheck({ serviceId, files }: Claim): CheckFields {

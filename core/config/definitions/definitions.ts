@@ -87,5 +87,10 @@ export function allChecksOf({ checks, sidecar }: ServiceDefinition): readonly Ch
 
 /** A check without an ID of its own gets `service:ID`, or `service:ID:N` if there are several. */
 export function checkIdsOf({ id, name, checks }: ServiceDefinition): readonly string[] {
-  return checks.map((check, at) => check.id || `service:${id || name}${checks.length > 1 ? `:${at + 1}` : ""}`);
+  const isNumbered = checks.length > 1;
+  return checks.map((check, index) => check.id || defaultCheckId(id || name, isNumbered ? index + 1 : undefined));
+}
+
+export function defaultCheckId(serviceId: string, number?: number): string {
+  return number === undefined ? `service:${serviceId}` : `service:${serviceId}:${number}`;
 }

@@ -1,8 +1,9 @@
 /** The checks of a cluster. The web UI decides by the same rules. */
+
 import { behindAfter } from "../../../core/api/store.ts";
 import { parseDuration } from "../../../core/go/duration.ts";
 import { isLoopback } from "../../../core/go/ip.ts";
-import { formatAddress, parseAddress } from "../../../core/ports/net.ts";
+import { formatAddress } from "../../../core/ports/net.ts";
 import { mapConcurrently } from "../../../core/time/map-concurrently.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { procedures } from "../../../core/warnings/procedures.ts";
@@ -19,6 +20,7 @@ import {
 import { isPortOpen } from "../port-probe.ts";
 import { dns } from "./dns-token.ts";
 import { services } from "./health.ts";
+import { tcpAddressesOf } from "./listeners.ts";
 import { agents } from "./other-agents.ts";
 import { type AgentReader, type AgentSelfResponse, tokenRequiredHint } from "./reader.ts";
 import { commandArgument, durationText, formatNames, type Report, sanitizeText } from "./report.ts";
@@ -48,8 +50,7 @@ function isLocalDevAgent(self: AgentSelfResponse | null | undefined): boolean {
 
   const { HTTPAddrs, HTTPSAddrs, SerfBindAddrLAN = "" } = self.DebugConfig;
   const listeners = [...(HTTPAddrs ?? []), ...(HTTPSAddrs ?? []), SerfBindAddrLAN];
-  const addresses = listeners.filter((listener) => listener.startsWith("tcp://"));
-  return addresses.every((address) => isLoopback(parseAddress(address.slice("tcp://".length))?.host ?? ""));
+  return tcpAddressesOf(listeners).every(({ host }) => isLoopback(host));
 }
 
 /** Says what the run cannot see. Several checks need all members, so `-skip` does not apply. */

@@ -4,9 +4,10 @@ import { dnsRecordTypes, encodeDnsQuery, headerBytes, readUint16 } from "../../.
 import { decodeDnsMessage } from "../../../core/dns/read-message.ts";
 import { messageOf } from "../../../core/errors/errors.ts";
 import { formatIp, isLoopback, parseUnmappedIp, splitHostPort } from "../../../core/go/ip.ts";
-import { type Address, parseAddress } from "../../../core/ports/net.ts";
+import type { Address } from "../../../core/ports/net.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Bytes } from "../../../core/values/bytes.ts";
+import { tcpAddressesOf } from "./listeners.ts";
 import type { AgentReader } from "./reader.ts";
 
 export interface DnsAnswer {
@@ -71,9 +72,8 @@ export async function lookUpService(agent: AgentReader, name: string): Promise<D
 
 const isLocal = (host: string): boolean => host === "" || host === "localhost" || isLoopback(host);
 
-/** `listeners` are those of the agent, such as "tcp://127.0.0.1:8600". */
 function dnsAddress({ settings }: AgentReader, listeners: readonly string[]): Address {
-  const [listener] = listeners.flatMap((one) => (one.startsWith("tcp://") && parseAddress(one.slice("tcp://".length))) || []);
+  const [listener] = tcpAddressesOf(listeners);
   if (listener === undefined) throw new Error("the agent serves no DNS.");
   const split = splitHostPort(settings.address);
   const host = settings.socketPath !== undefined ? "" : "host" in split ? split.host : settings.address;

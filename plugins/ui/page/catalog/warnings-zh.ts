@@ -249,9 +249,10 @@ export const translations: Readonly<Record<string, WarningTranslation>> = {
     remedy: "请确认指标服务器正在运行，且 telemetry 配置块中的地址正确。",
   },
   "no-known-servers": {
-    source: "58db8845",
+    source: "fa195ad3",
     summary: "代理不知道任何运行中的服务器，其请求会失败，健康数据已过时。",
-    remedy: "请启动服务器，并将其地址写入 retry_join，或运行 `consul join ADDRESS`。",
+    remedy:
+      "如果代理刚刚启动，首次加入可能仍在进行，请在 30 秒后再检查。否则请启动服务器，并将其地址写入 retry_join，或运行 `consul join ADDRESS`。",
   },
   "no-leader": {
     source: "072bfb46",
