@@ -12,6 +12,7 @@ import {
   type RegisterCommand,
   type TxnOp,
 } from "../catalog/model/commands.ts";
+import { isNamedOrTemplateQuery, type PreparedQuery } from "../catalog/model/connect-records.ts";
 import type { CheckFields, ServiceFields } from "../catalog/model/records.ts";
 import { validateUuid } from "../catalog/model/uuid.ts";
 import type { AgentConfig } from "../config/config.ts";
@@ -137,11 +138,11 @@ function targetsOf(command: Command, known: KnownRecords): readonly AuditTarget[
     case "preparedQueryPut": {
       const { id } = command.query;
       // An update may remove the name.
-      const name = command.query.name || known?.rows.preparedQuery(id)?.name;
+      const name = queryName(command.query) ?? queryName(known?.rows.preparedQuery(id));
       return [auditTarget({ kind: "query", name, id: shortId(id), action: "set" })];
     }
     case "preparedQueryDelete": {
-      const name = known?.rows.preparedQuery(command.id)?.name;
+      const name = queryName(known?.rows.preparedQuery(command.id));
       return [auditTarget({ kind: "query", name, id: shortId(command.id), action: "delete" })];
     }
     case "configEntryPut":
@@ -249,4 +250,10 @@ export function checkTarget(node: string, { checkId, name }: Pick<CheckFields, "
 
 function intentionName({ source, destination }: IntentionEnds): string {
   return `${source.name} => ${destination.name}`;
+}
+
+/** A template with an empty name matches every name. Like a named query, it needs a permission. */
+function queryName(query: PreparedQuery | undefined): string | undefined {
+  if (query === undefined || !isNamedOrTemplateQuery(query)) return undefined;
+  return query.name || "*";
 }

@@ -128,8 +128,6 @@ export const closedLocallyError = new AgentError("closed", { message: "use of cl
 
 /** Consul's text when a client agent has no server to ask. */
 export const noKnownServersMessage = "No known Consul servers";
-/** Part of the leader's error when a second agent registers with the node ID of a running one. */
-export const nodeIdInUseText = "is in use by the live node";
 /** Begins Consul's text when a call could not be sent to a server. */
 export const dialPrefix = "rpc error getting client: ";
 /** Begins the error of a server that cannot connect to the leader, or to a majority. */

@@ -208,7 +208,7 @@ export const nodeNameConflict: WarningType = {
   code: "node-name-conflict",
   severity: "critical",
   summary: "Another running agent has the same node name, so the cluster ignores this one. This machine may be a clone.",
-  remedy: `Give this agent a unique node_name, and restart it. If its data directory is a copy, also move that aside before the start, and replace a join code. ${restartAdvice}`,
+  remedy: `Give this agent a unique node_name, and restart it. If it is a clone, also move its data directory aside before the start, remove node_id and bootstrap from its configuration, and replace a join code. If it is a server, save a snapshot first. ${restartAdvice}`,
   delay: misconfigurationDelay,
 };
 

@@ -65,10 +65,9 @@ export class FileSink {
 }
 
 /** True for the events that a caller without any permission could cause. */
-function needsNoPermission({ protocol, outcome, isAnonymous, errorCode, status = 0, targets }: AuditEvent): boolean {
+function needsNoPermission({ outcome, isAnonymous, errorCode, status = 0, targets }: AuditEvent): boolean {
   if (outcome === "denied") return true;
-  // Over RPC, a caller without a token of its own may have a client agent's default token.
-  if (outcome === "success" && targets.some(isUnnamedQuery)) return isAnonymous || protocol !== "http";
+  if (outcome === "success" && targets.some(isUnnamedQuery)) return true;
   if (outcome === "success") {
     // Anybody may destroy a session that does not exist, and a client agent cannot tell if it did.
     const mayHaveChangedNothing = targets.every(({ kind, action }) => kind === "session" && action === "delete");

@@ -303,6 +303,20 @@ describe("the audit events of a server and a client agent", () => {
       assert.deepEqual(await targetsOf("rpc", () => manage(client, line)), [target]);
   });
 
+  it("a server's audit event names a query that loses its name, and calls a catch-all template *", async () => {
+    const Service = { Service: "pg" };
+    const { ID } = await manage(client, "POST query", { Name: "former", Service });
+    for (const [body, name] of [
+      [{ Service }, "former"],
+      [{ Service, Template: { Type: "name_prefix_match" } }, "*"],
+    ] as const) {
+      const { ID: Session } = await manage(client, "PUT session/create", { Node: "server" });
+      const targets = await targetsOf("rpc", () => manage(client, `PUT query/${ID}`, { ...body, Session }));
+      assert.deepEqual(targets, [`set query ${name} ${short(ID)}`]);
+    }
+    await manage(client, `DELETE query/${ID}`);
+  });
+
   it("an agent's audit events name its services, sidecars and checks by name and ID", async () => {
     const Check = { CheckID: "c-2", Name: "alive", TTL: "1h" };
     const Connect = { SidecarService: { Check: { CheckID: "c-3", Name: "proxy", TTL: "1h" } } };

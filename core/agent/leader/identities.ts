@@ -13,7 +13,6 @@ import { serfHealth } from "../../catalog/model/check-ids.ts";
 import type { Command, RegisterCommand } from "../../catalog/model/commands.ts";
 import { type NodeRecord, networkSegmentMetaKey } from "../../catalog/model/records.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { nodeIdInUseText } from "../../errors/errors.ts";
 import { formatIp, parseIp } from "../../go/ip.ts";
 import type { Peers } from "../../peers/peers.ts";
 import { type Address, type Clock, formatAddress, parseAddress } from "../../ports/mod.ts";
@@ -156,7 +155,7 @@ export class NodeIdentityGuard {
     if (owner === undefined || fits(claim, owner)) return undefined;
     const holder = this.#responsiveServer(owner.id) ?? this.#aliveInGossip(owner);
     if (holder === undefined || fits(claim, holder)) return undefined;
-    return `Node ID ${owner.id} ${nodeIdInUseText} ${holder.node} (${holder.address}), so ${claim.node} (${claim.address}) cannot have it. A cloned machine needs its own node name, and a data directory without the file node-id`;
+    return `Node ID ${owner.id} is in use by the live node ${holder.node} (${holder.address}), so ${claim.node} (${claim.address}) cannot have it. A cloned machine needs its own node name, and a data directory without the file node-id`;
   }
 
   #aliveInGossip(owner: NodeRecord): Claim | undefined {

@@ -67,13 +67,18 @@ export class DamagedChecks {
     this.#moveAsideIfUnclaimed(damaged);
   }
 
-  /** A saved check replaces its damaged file. Returns the function that undoes this. */
-  onCheckSaved(checkId: string): () => void {
-    if (this.#claims.size === 0) return () => {};
+  /**
+   * A saved check replaces its damaged file. Returns the function that undoes this, or undefined if
+   * no service was critical because of that file.
+   */
+  onCheckSaved(checkId: string): (() => void) | undefined {
+    if (this.#claims.size === 0) return undefined;
 
     const { state, persisted } = this.#options;
     const replaced = persisted.checkFileNames(checkId);
     const affected = [...this.#claims.values()].filter(({ files }) => files.some((file) => replaced.includes(file)));
+    if (affected.length === 0) return undefined;
+
     for (const { serviceId, files } of affected) {
       const rest = files.filter((file) => !replaced.includes(file));
       if (rest.length > 0) this.#claim({ serviceId, files: rest });
@@ -96,6 +101,17 @@ export class DamagedChecks {
     for (const file of this.#moveAsideIfUnclaimed(claim.files)) this.#options.warnings?.clear(registrationNotLoaded, file);
   }
 
+  /** Once the last damaged service file is gone, no further service can claim a check file. */
+  onServiceChanged(): void {
+    const { persisted, commits } = this.#options;
+    if (!persisted.hasDamagedServiceFile() || persisted.damagedCheckFiles().length === 0) return;
+
+    // This runs after the service's file has been written or deleted.
+    void commits.alone(async () => {
+      for (const file of this.#unclaimed(persisted.damagedCheckFiles())) await persisted.moveDamagedCheckFile(file);
+    });
+  }
+
   #claim(claim: Claim): void {
     this.#claims.set(damagedCheckId(claim.serviceId), claim);
     this.#options.state.setCheck(criticalCheck(claim), "");
@@ -107,13 +123,17 @@ export class DamagedChecks {
    */
   #moveAsideIfUnclaimed(files: readonly string[]): readonly string[] {
     const { persisted, commits } = this.#options;
-    // The service may only have failed to load, and may come back.
-    if (persisted.hasDamagedServiceFile()) return [];
-
-    const claims = [...this.#claims.values()];
-    const unclaimed = files.filter((file) => !claims.some((claim) => claim.files.includes(file)));
+    const unclaimed = this.#unclaimed(files);
     for (const file of unclaimed) void commits.alone(() => persisted.moveDamagedCheckFile(file));
     return unclaimed;
+  }
+
+  #unclaimed(files: readonly string[]): readonly string[] {
+    // The service may only have failed to load, and may come back.
+    if (this.#options.persisted.hasDamagedServiceFile()) return [];
+
+    const claims = [...this.#claims.values()];
+    return files.filter((file) => !claims.some((claim) => claim.files.includes(file)));
   }
 }
 

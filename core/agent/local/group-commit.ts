@@ -244,9 +244,13 @@ export class FileChanges {
   }
 
   forgetCheck(id: string): void {
-    const key = this.dependOn(checkKey(id));
-    this.#drop(key, "saveCheck", "saveTtlState");
-    this.#add("forgetCheck", key, (persisted) => persisted.forgetCheck(id));
+    this.cancelCheckWrites(id);
+    this.#add("forgetCheck", checkKey(id), (persisted) => persisted.forgetCheck(id));
+  }
+
+  /** Leaves the check's files as they are on disk. */
+  cancelCheckWrites(id: string): void {
+    this.#drop(this.dependOn(checkKey(id)), "saveCheck", "saveTtlState");
   }
 
   saveTtlState(id: string, status: string, output: string, expires: EpochMillis): void {

@@ -106,7 +106,7 @@ export function createLocalPersistence(options: LocalPersistenceOptions): LocalP
 const hashedName = /\/(?:[0-9a-f]{32}|[0-9a-f]{64})$/;
 
 class Folder {
-  /** The files that `readAll` could not decode, until they are replaced. */
+  /** The files that `readAll` could not decode, until they are replaced or deleted. */
   readonly damaged = new Set<string>();
   readonly #options: LocalPersistenceOptions;
   readonly #path: string;
@@ -132,9 +132,8 @@ class Folder {
     const isNew = this.#names?.has(name) === false;
     this.#names?.add(name);
     try {
-      // Even a write that fails may have replaced the file.
-      this.damaged.delete(name);
       await files.put(name, content);
+      this.damaged.delete(name);
       this.#options.warnings?.clear(registrationNotLoaded, name);
     } catch (error) {
       // If only the sync has failed, the file is there.
@@ -149,6 +148,7 @@ class Folder {
     if (this.#names?.has(name) === false) return;
     await this.#options.files.delete(name);
     this.#names?.delete(name);
+    this.damaged.delete(name);
     this.#options.warnings?.clear(registrationNotLoaded, name);
   }
 

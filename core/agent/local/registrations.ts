@@ -93,8 +93,8 @@ export class Registrations implements LocalApi {
   readonly #deferred = new Map<string, Timer>();
   /** The IDs of the services that a `sidecar_service` has defined. */
   readonly #sidecars = new Set<string>();
-  /** Maps the ID of each saved check whose service could not be loaded to that service's ID. */
-  readonly #orphanedChecks = new Map<string, string>();
+  /** The saved checks whose service could not be loaded. */
+  readonly #orphanedChecks = new Set<CheckDefinition>();
   readonly #commits: GroupCommit;
   readonly #ttlStates: TtlStateWriter;
   readonly #damagedChecks: DamagedChecks | undefined;
@@ -254,7 +254,6 @@ export class Registrations implements LocalApi {
     const kept = new Set(checks.map(({ id }) => this.#state.checkId(id)));
     for (const { check } of replacesChecks ? this.#state.checksOf(fields.id) : this.#checksOfFormerOwner(accepted))
       if (!kept.has(check.checkId)) this.#deregisterCheck(files, check.checkId, { requester: definition.token });
-    this.#forgetOrphanedChecks(files, fields.id);
     this.#setService(accepted);
     files.saveService(definition, fields.id);
     for (const given of checks) {
@@ -263,15 +262,20 @@ export class Registrations implements LocalApi {
       this.#saveCheck(files, check);
       this.#damagedChecks?.onCheckSaved(check.id);
     }
+
+    // A registration that replaces a damaged one keeps the other checks, as any registration does.
+    for (const check of this.#takeOrphanedChecks(fields.id)) {
+      if (replacesChecks) files.forgetCheck(check.id);
+      else this.#restoreCheck({ ...check, serviceId: fields.id });
+    }
+    this.#damagedChecks?.onServiceChanged();
   }
 
-  /** A new registration replaces a damaged one, whose checks must not return at the next start. */
-  #forgetOrphanedChecks(files: FileChanges, serviceId: string): void {
-    for (const [checkId, owner] of this.#orphanedChecks) {
-      if (!sameName(owner, serviceId)) continue;
-      this.#orphanedChecks.delete(checkId);
-      if (!this.#state.checks.has(checkId)) files.forgetCheck(checkId);
-    }
+  /** Leaves out the checks whose ID has been registered again. */
+  #takeOrphanedChecks(serviceId: string): readonly CheckDefinition[] {
+    const checks = [...this.#orphanedChecks].filter((check) => sameName(check.serviceId, serviceId));
+    for (const check of checks) this.#orphanedChecks.delete(check);
+    return checks.filter(({ id }) => !this.#state.checks.has(id));
   }
 
   /**
@@ -330,6 +334,8 @@ export class Registrations implements LocalApi {
     files.forgetService(id, this.#sidecars.delete(id));
     const known = this.#state.removeService(id, removal);
     for (const { check } of this.#state.checksOf(id)) this.#deregisterCheck(files, check.checkId);
+    for (const check of this.#takeOrphanedChecks(id)) files.forgetCheck(check.id);
+    this.#damagedChecks?.onServiceChanged();
     if (!known) this.#options.logger.log("warn", "Failed to deregister service: Service does not exist", { service: id });
   }
 
@@ -342,8 +348,12 @@ export class Registrations implements LocalApi {
     const restoreCriticalChecks = this.#damagedChecks?.onCheckSaved(definition.id);
     if (isNew)
       files.onFailure((undone) => {
-        restoreCriticalChecks?.();
-        this.#deregisterCheck(undone, definition.id);
+        if (restoreCriticalChecks === undefined) return this.#deregisterCheck(undone, definition.id);
+
+        // The damaged file must stay, or the service would be healthy after a restart.
+        restoreCriticalChecks();
+        this.#removeCheck(definition.id);
+        undone.cancelCheckWrites(definition.id);
       });
     this.#saveCheck(files, definition);
   }
@@ -693,14 +703,15 @@ export class Registrations implements LocalApi {
   #loadKeptCheck(definition: CheckDefinition, obsolete: Obsolete): void {
     // The operator may restore the service's file, and it must not come back without its checks.
     if (!this.#hasOwner(definition) && this.#options.persisted?.hasDamagedServiceFile()) {
-      this.#orphanedChecks.set(definition.id, definition.serviceId);
+      this.#orphanedChecks.add(definition);
       return;
     }
 
-    if (this.#state.checks.has(definition.id) || !this.#hasOwner(definition)) {
-      obsolete.checks.push(definition.id);
-      return;
-    }
+    if (this.#state.checks.has(definition.id) || !this.#hasOwner(definition)) obsolete.checks.push(definition.id);
+    else this.#restoreCheck(definition);
+  }
+
+  #restoreCheck(definition: CheckDefinition): void {
     const { id, name, notes, serviceId, token } = definition;
     if (isMaintenance(definition)) {
       this.#state.setCheck({ ...maintenanceCheck, checkId: id, name, notes, serviceId }, token);

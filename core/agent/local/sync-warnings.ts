@@ -1,8 +1,7 @@
 /** The warnings of anti-entropy: failed syncs, a denied agent token, and denied registrations. */
 import { isUncheckedTokenError } from "../../acl/denial.ts";
-import { nodeIdInUseText } from "../../errors/errors.ts";
 import { type Problem, WarningGroup } from "../../warnings/group.ts";
-import { catalogSyncFailing, nodeIdConflict, registrationDenied } from "../../warnings/network.ts";
+import { catalogSyncFailing, registrationDenied } from "../../warnings/network.ts";
 import { subjectsPerWarningMax, type WarningSink } from "../../warnings/warnings.ts";
 import type { LocalState } from "./local.ts";
 import { reportAgentTokenAccepted, reportAgentTokenDenied } from "./token-warnings.ts";
@@ -12,7 +11,6 @@ type Kind = "service" | "check";
 export class SyncWarnings {
   readonly #warnings: WarningSink;
   readonly #state: Pick<LocalState, "services" | "checks">;
-  readonly #failedSync: WarningGroup;
   readonly #deniedRegistrations: WarningGroup;
   /** The servers' errors, by the ID of the service or check. */
   readonly #denials: Readonly<Record<Kind, Map<string, string>>> = { service: new Map(), check: new Map() };
@@ -24,7 +22,6 @@ export class SyncWarnings {
   constructor(warnings: WarningSink, state: Pick<LocalState, "services" | "checks">) {
     this.#warnings = warnings;
     this.#state = state;
-    this.#failedSync = new WarningGroup(warnings);
     this.#deniedRegistrations = new WarningGroup(warnings);
   }
 
@@ -59,15 +56,19 @@ export class SyncWarnings {
     else this.#sentWithAgentToken.delete(id);
   }
 
+  wasSentWithAgentToken(checkId: string): boolean {
+    return this.#sentWithAgentToken.has(checkId);
+  }
+
   onSyncSucceeded(): void {
     this.#hasFailed = false;
-    this.#failedSync.set([]);
+    this.#warnings.clear(catalogSyncFailing, "");
     this.#reportDenials();
   }
 
   /** One failure is no lasting problem, even if the next attempt is minutes away. */
   onSyncFailed(error: string): void {
-    if (this.#hasFailed) this.#failedSync.set([problemOf(error)]);
+    if (this.#hasFailed) this.#warnings.raise(catalogSyncFailing, error);
     this.#hasFailed = true;
     this.#reportDenials();
   }
@@ -88,10 +89,4 @@ export class SyncWarnings {
     }
     this.#deniedRegistrations.set(problems);
   }
-}
-
-/** Two clones that start at the same time both join gossip. Only the leader refuses one of them. */
-function problemOf(cause: string): Problem {
-  if (cause.includes(nodeIdInUseText)) return { type: nodeIdConflict, cause, subject: "catalog" };
-  return { type: catalogSyncFailing, cause };
 }

@@ -334,7 +334,7 @@ export const diagnosticsTopic: OperationGroup = {
     },
     "GET /v1/agent/warnings": {
       summary: "List the agent's warnings",
-      acl: `${toRead} While the agent cannot check tokens, or ACLs are not bootstrapped, anyone gets its own warnings that are critical or can cause the lack of a leader, without subjects and causes.`,
+      acl: `${toRead} While the agent cannot check tokens, anyone gets its own warnings that are critical or can cause the lack of a leader, without subjects and causes. Before ACLs are bootstrapped, so does a request with any token.`,
       responses: { 200: jsonResponse(list(warning), "The current problems of this agent, the most important one first.") },
     },
     "GET /v1/agent/members/warnings": {

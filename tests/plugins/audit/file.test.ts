@@ -161,7 +161,7 @@ describe("the lines of an audit sink", () => {
     for (const protocol of ["http", "rpc"] as const)
       await sink.record({ ...event, protocol, targets: [{ kind: "query", name: "1", id: "1", action: "set" }] });
     await sink.record({ ...event, isAnonymous: true, targets: [{ kind: "key", name: "a", action: "set" }] });
-    assert.deepEqual(files, ["main", "main", "main", "other", "other"]);
+    assert.deepEqual(files, ["main", "main", "other", "other", "other"]);
   });
 
   it("anonymous requests without a target, or with an unknown outcome, are rate limited in the audit log", async () => {

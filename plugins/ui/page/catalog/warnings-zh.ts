@@ -266,9 +266,9 @@ export const translations: Readonly<Record<string, WarningTranslation>> = {
       "代理无法判断哪一个是副本。请先查明，并让原节点保持运行。如果它们是服务器，请先保存快照。然后停止副本，将其数据目录移到别处，从其配置中去掉 node_id 和 bootstrap，再重新启动它。如果它使用了加入码，请为它生成一个新的加入码。",
   },
   "node-name-conflict": {
-    source: "f62cea9d",
+    source: "8d8186da",
     summary: "另一个运行中的代理使用了相同的节点名称，因此集群忽略了此代理。此机器可能是克隆的。",
-    remedy: `请为此代理设置唯一的 node_name，然后重启它。如果它的数据目录是复制来的，请在启动前将该目录也移到别处，并更换加入码。${restartAdvice}`,
+    remedy: `请为此代理设置唯一的 node_name，然后重启它。如果它是克隆的，请在启动前将其数据目录移到别处，从配置中删除 node_id 和 bootstrap，并更换加入码。如果它是服务器，请先保存快照。${restartAdvice}`,
   },
   "peer-unreachable": {
     source: "5aa889cd",

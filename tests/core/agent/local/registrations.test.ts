@@ -59,7 +59,8 @@ function registrationsOver(
     logger: silent,
     clock,
     random: constantRandom(),
-    persisted: persisted as LocalPersistence,
+    persisted:
+      persisted && ({ damagedCheckFiles: () => [], hasDamagedServiceFile: () => false, ...persisted } as LocalPersistence),
   });
   return { state, registrations };
 }
@@ -138,8 +139,6 @@ describe("registrations", () => {
     const persisted: Partial<LocalPersistence> = {
       services: () => later([api]),
       checks: () => later([{ ...noCheck, id: "of-api", name: "of-api", serviceId: "api", ttl: 10_000 }]),
-      damagedCheckFiles: () => [],
-      hasDamagedServiceFile: () => false,
       ttlStates: () => later(new Map()),
       forgetService: () => later(undefined),
       forgetCheck: () => later(undefined),
@@ -281,8 +280,6 @@ describe("a sidecar", () => {
       saveService: async (definition, id) => void disk.set(id, definition),
       forgetService: async (id) => void disk.delete(id),
       checks: async () => [],
-      damagedCheckFiles: () => [],
-      hasDamagedServiceFile: () => false,
       ttlStates: async () => new Map(),
       saveCheck: async () => {},
       forgetCheck: async () => {},
@@ -362,8 +359,6 @@ describe("a service from a config file", () => {
       const persisted: Partial<LocalPersistence> = {
         services: async () => [{ ...web, id }],
         checks: async () => [planted],
-        damagedCheckFiles: () => [],
-        hasDamagedServiceFile: () => false,
         ttlStates: async () => new Map([[planted.id, { status: "passing", output: "", expires: Number.MAX_VALUE }]]),
         forgetService: nothing,
         forgetCheck: nothing,

@@ -14,6 +14,7 @@ import {
   restart,
   service,
   startAgent,
+  syncInterval,
   ttlCheck,
 } from "./fixture.ts";
 
@@ -178,9 +179,14 @@ describe("a restart", () => {
 
   it("a service with a damaged check stays critical if the disk refuses the check's new registration", async () => {
     const { agent, checks } = await restartWithDamagedCheck("service:web");
-    agent.disk.before = full;
+    // A full disk can still delete files.
+    const { put } = agent.disk;
+    agent.disk.put = () => Promise.reject(new Error("no space left on device"));
     await assert.rejects(agent.local.registerCheck(ttlCheck("service:web", { serviceId: "web" })), /Nothing was registered/);
     assert.deepEqual(checks(), ["_damaged_check:web"]);
+
+    agent.disk.put = put;
+    assert.deepEqual([...(await restart(agent)).local.checks.keys()], ["_damaged_check:web"]);
   });
 
   it("registration-denied lasts while only the agent token reports a check's failure", async () => {
@@ -192,6 +198,18 @@ describe("a restart", () => {
 
     await local.registerService(service("web", { token: "new", checks: [ttlCheck("c")] }));
     await settle();
+    assert.deepEqual(warnings.names, []);
+  });
+
+  it("registration-denied ends at the next full sync after the token of a failing check works again", async () => {
+    const { local, servers, warnings, clock } = await agentWithWeb({ token: "repaired" });
+    servers.fail(/as repaired/);
+    await local.updateTtl("c", "critical", "");
+    await settle();
+    assert.deepEqual(warnings.names, ["registration-denied check c"]);
+
+    servers.before = () => undefined;
+    await clock.advance(syncInterval);
     assert.deepEqual(warnings.names, []);
   });
 
@@ -222,11 +240,43 @@ describe("a restart", () => {
     assert.deepEqual(await checksAfterRestart(), ["_damaged_check:web"]);
   });
 
-  it("a service that is registered again after its file was damaged does not get its old checks back", async () => {
-    const { agent, checksAfterRestart } = await restartWithDamagedFiles("services/");
-    await agent.local.registerService(service("web", { checks: [ttlCheck("new")] }));
-    assert.deepEqual(await checksAfterRestart(), ["new"]);
+  for (const [replaceExistingChecks, expected] of [
+    [false, ["c", "new"]],
+    [true, ["new"]],
+  ] as const)
+    it(`a service whose file was damaged has the checks ${expected} after a registration with replaceExistingChecks=${replaceExistingChecks}`, async () => {
+      const { agent, checksAfterRestart } = await restartWithDamagedFiles("services/");
+      await agent.local.registerService(service("web", { checks: [ttlCheck("new")] }), { replaceExistingChecks });
+      assert.deepEqual([...agent.local.checks.keys()].sort(), expected);
+      assert.deepEqual((await checksAfterRestart()).sort(), expected);
+    });
+
+  it("a service whose file was damaged is still in maintenance mode when it is registered again", async () => {
+    const first = await agentWithWeb();
+    await first.local.setServiceMaintenance("web", true, "upgrade");
+    for (const file of await first.disk.list("services/")) await first.disk.put(file, utf8(""));
+    const { local } = await restart(first);
+    await local.registerService(service("web"));
+    assert.ok(local.checks.has("_service_maintenance:web"));
   });
+
+  it("a service whose file was damaged loses its checks when it is deregistered", async () => {
+    const { agent, checksAfterRestart } = await restartWithDamagedFiles("services/");
+    await agent.local.deregisterService("web");
+    await agent.local.registerService(service("web"));
+    assert.deepEqual(await checksAfterRestart(), []);
+  });
+
+  for (const [change, act] of Object.entries<(agent: Agent) => Promise<void>>({
+    deregistered: ({ local }) => local.deregisterService("web"),
+    "registered again": ({ local }) => local.registerService(service("web")),
+  }))
+    it(`the damaged check file of a damaged service affects no service at the next start, after it is ${change}`, async () => {
+      const { agent, checksAfterRestart } = await restartWithDamagedFiles("services/", "checks/");
+      await agent.local.registerService(service("db"));
+      await act(agent);
+      assert.deepEqual(await checksAfterRestart(), []);
+    });
 
   it("a restart keeps one of two persisted services whose IDs differ only in case", async () => {
     const disk = createDisk();

@@ -27,17 +27,6 @@ describe("the warnings of anti-entropy", () => {
     }
   });
 
-  it("a sync that the leader refuses for a duplicate node ID gives node-id-conflict, until one succeeds", () => {
-    const { sync, listed } = createSyncWarnings();
-    sync.onSyncFailed("error");
-    sync.onSyncFailed("error");
-    sync.onSyncFailed("rpc error making call: Node ID 1 is in use by the live node a (10.0.0.1), so b cannot have it");
-    assert.deepEqual(listed(), ["node-id-conflict catalog"]);
-
-    sync.onSyncSucceeded();
-    assert.deepEqual(listed(), []);
-  });
-
   it("only the latest problem of the agent token is listed, until the node is written", () => {
     const { sync, listed } = createSyncWarnings();
     sync.onNodeDenied("", "Permission denied");
