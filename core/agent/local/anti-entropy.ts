@@ -334,9 +334,7 @@ export class AntiEntropy {
     }
     for (const [id, entry] of this.#state.checks) {
       const theirs = remoteChecks.get(id);
-      const isSame = theirs !== undefined && sameCheck(theirs, entry, this.#state.deferredOutputs.has(id));
-      // Only another attempt with the check's own token shows whether that token works again.
-      this.#state.markCheck(id, isSame && !this.#warnings.wasSentWithAgentToken(id));
+      this.#state.markCheck(id, theirs !== undefined && sameCheck(theirs, entry, this.#state.deferredOutputs.has(id)));
       if (this.#state.checks.get(id)?.inSync) this.#warnings.onInSync("check", id);
     }
   }

@@ -26,7 +26,7 @@ export interface DamagedChecksOptions {
     "checkFileNames" | "damagedCheckFiles" | "hasDamagedServiceFile" | "moveDamagedCheckFile"
   >;
   readonly warnings: WarningSink | undefined;
-  readonly commits: Pick<GroupCommit, "alone">;
+  readonly commits: Pick<GroupCommit, "alone" | "failure">;
 }
 
 /** The damaged files that may hold checks of a service. */
@@ -50,35 +50,29 @@ export class DamagedChecks {
     const damaged = persisted.damagedCheckFiles();
     if (damaged.length === 0) return;
 
-    // A configuration file may define the same check.
-    const loaded = new Set([...state.checks.keys()].flatMap((id) => persisted.checkFileNames(id)));
-    const missing = damaged.filter((file) => !loaded.has(file));
-
-    const owners = new Map<string, string>();
-    for (const serviceId of state.services.keys()) {
-      const checkIds = possibleCheckIds(serviceId, state.checksOf(serviceId).length + missing.length);
-      for (const file of checkIds.flatMap((id) => persisted.checkFileNames(id))) owners.set(file, serviceId);
-    }
-
-    for (const serviceId of state.services.keys()) {
-      const files = missing.filter((file) => (owners.get(file) ?? serviceId) === serviceId);
-      if (files.length > 0) this.#claim({ serviceId, files });
-    }
+    this.#claimFor([...state.services.keys()]);
     this.#moveAsideIfUnclaimed(damaged);
   }
 
-  /**
-   * A saved check replaces its damaged file. Returns the function that undoes this, or undefined if
-   * no service was critical because of that file.
-   */
-  onCheckSaved(checkId: string): (() => void) | undefined {
-    if (this.#claims.size === 0) return undefined;
+  /** Call this when a service whose own file is damaged has been registered with its checks. */
+  onServiceRestored(serviceId: string): void {
+    this.#claimFor([serviceId]);
+  }
+
+  /** Call this when a damaged service file is replaced or deleted. It may have been the last. */
+  onServiceFileReplaced(): void {
+    const { persisted, commits } = this.#options;
+    // This runs after the service's file has been written or deleted.
+    void commits.alone(() => this.#moveAside(this.#unclaimed(persisted.damagedCheckFiles())));
+  }
+
+  /** A saved check replaces its damaged file. Returns true if that file made a service critical. */
+  onCheckSaved(checkId: string): boolean {
+    if (this.#claims.size === 0) return false;
 
     const { state, persisted } = this.#options;
     const replaced = persisted.checkFileNames(checkId);
     const affected = [...this.#claims.values()].filter(({ files }) => files.some((file) => replaced.includes(file)));
-    if (affected.length === 0) return undefined;
-
     for (const { serviceId, files } of affected) {
       const rest = files.filter((file) => !replaced.includes(file));
       if (rest.length > 0) this.#claim({ serviceId, files: rest });
@@ -87,9 +81,7 @@ export class DamagedChecks {
         state.removeCheck(damagedCheckId(serviceId));
       }
     }
-    return () => {
-      for (const claim of affected) if (state.services.has(claim.serviceId)) this.#claim(claim);
-    };
+    return affected.length > 0;
   }
 
   /** A critical check is removed with its service, with all its checks, or by an operator. */
@@ -101,15 +93,22 @@ export class DamagedChecks {
     for (const file of this.#moveAsideIfUnclaimed(claim.files)) this.#options.warnings?.clear(registrationNotLoaded, file);
   }
 
-  /** Once the last damaged service file is gone, no further service can claim a check file. */
-  onServiceChanged(): void {
-    const { persisted, commits } = this.#options;
-    if (!persisted.hasDamagedServiceFile() || persisted.damagedCheckFiles().length === 0) return;
+  #claimFor(serviceIds: readonly string[]): void {
+    const { state, persisted } = this.#options;
+    // A configuration file or a new registration may define the same check.
+    const loaded = new Set([...state.checks.keys()].flatMap((id) => persisted.checkFileNames(id)));
+    const missing = persisted.damagedCheckFiles().filter((file) => !loaded.has(file));
 
-    // This runs after the service's file has been written or deleted.
-    void commits.alone(async () => {
-      for (const file of this.#unclaimed(persisted.damagedCheckFiles())) await persisted.moveDamagedCheckFile(file);
-    });
+    const owners = new Map<string, string>();
+    for (const serviceId of state.services.keys()) {
+      const checkIds = possibleCheckIds(serviceId, state.checksOf(serviceId).length + missing.length);
+      for (const file of checkIds.flatMap((id) => persisted.checkFileNames(id))) owners.set(file, serviceId);
+    }
+
+    for (const serviceId of serviceIds) {
+      const files = missing.filter((file) => (owners.get(file) ?? serviceId) === serviceId);
+      if (files.length > 0) this.#claim({ serviceId, files });
+    }
   }
 
   #claim(claim: Claim): void {
@@ -122,10 +121,17 @@ export class DamagedChecks {
    * the files that it moves.
    */
   #moveAsideIfUnclaimed(files: readonly string[]): readonly string[] {
-    const { persisted, commits } = this.#options;
     const unclaimed = this.#unclaimed(files);
-    for (const file of unclaimed) void commits.alone(() => persisted.moveDamagedCheckFile(file));
+    if (unclaimed.length > 0) void this.#options.commits.alone(() => this.#moveAside(unclaimed));
     return unclaimed;
+  }
+
+  async #moveAside(files: readonly string[]): Promise<void> {
+    const { persisted, commits } = this.#options;
+    // The checks that replace these files may not be on disk yet.
+    if (commits.failure !== undefined) return;
+
+    for (const file of files) await persisted.moveDamagedCheckFile(file);
   }
 
   #unclaimed(files: readonly string[]): readonly string[] {

@@ -8,10 +8,11 @@
  * fails, all changes fail that are about the same service or check, because a later one may build
  * on an earlier one. The others go on.
  *
- * A new registration that has failed is undone. Any other change stays in effect, because an agent
- * with a full disk must still report a failing service, and its error says so. Its writes are kept.
- * They are tried again every second, and by each change of the same service or check. So no later
- * answer is a success while a restart could undo what that answer implies.
+ * A new registration that has failed is undone, unless it replaces a damaged file. Any other change
+ * stays in effect, because an agent with a full disk must still report a failing service, and its
+ * error says so. Its writes are kept. They are tried again every second, and by each change of the
+ * same service or check. So no later answer is a success while a restart could undo what that
+ * answer implies.
  */
 import type { CheckRecord } from "../../catalog/model/records.ts";
 import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
@@ -244,13 +245,9 @@ export class FileChanges {
   }
 
   forgetCheck(id: string): void {
-    this.cancelCheckWrites(id);
-    this.#add("forgetCheck", checkKey(id), (persisted) => persisted.forgetCheck(id));
-  }
-
-  /** Leaves the check's files as they are on disk. */
-  cancelCheckWrites(id: string): void {
-    this.#drop(this.dependOn(checkKey(id)), "saveCheck", "saveTtlState");
+    const key = this.dependOn(checkKey(id));
+    this.#drop(key, "saveCheck", "saveTtlState");
+    this.#add("forgetCheck", key, (persisted) => persisted.forgetCheck(id));
   }
 
   saveTtlState(id: string, status: string, output: string, expires: EpochMillis): void {

@@ -47,6 +47,8 @@ export interface LocalPersistence {
   moveDamagedCheckFile(name: string): Promise<void>;
   /** True if `services` could not decode a file. */
   hasDamagedServiceFile(): boolean;
+  /** True if `services` could not decode the file of this service. */
+  isServiceFileDamaged(id: string): boolean;
   /** The names that the file of a check may have. */
   checkFileNames(id: string): readonly string[];
   /** By the ID of the check. */
@@ -87,6 +89,7 @@ export function createLocalPersistence(options: LocalPersistenceOptions): LocalP
     damagedCheckFiles: () => [...checks.damaged],
     moveDamagedCheckFile: (name) => checks.moveAside(name),
     hasDamagedServiceFile: () => services.damaged.size > 0,
+    isServiceFileDamaged: (id) => services.damaged.size > 0 && services.damaged.has(services.nameOf(id)),
     checkFileNames: (id) => checks.namesOf(id),
     ttlStates: () => states.readAll(parseTtlStateFile),
     saveService: (definition, id) => services.put(id, serviceFileJson({ ...definition, id })),
@@ -124,7 +127,7 @@ class Folder {
   }
 
   put(id: string, content: JsonObject): Promise<void> {
-    return this.#put(this.#nameOf(id), utf8(JSON.stringify(content)));
+    return this.#put(this.nameOf(id), utf8(JSON.stringify(content)));
   }
 
   async #put(name: string, content: Bytes): Promise<void> {
@@ -144,7 +147,7 @@ class Folder {
 
   async delete(id: string): Promise<void> {
     await this.#deleteMisnamed(id);
-    const name = this.#nameOf(id);
+    const name = this.nameOf(id);
     if (this.#names?.has(name) === false) return;
     await this.#options.files.delete(name);
     this.#names?.delete(name);
@@ -185,7 +188,7 @@ class Folder {
         const { id, item } = read(parse(bytes));
         const isFirst = !items.has(id);
         if (isFirst) items.set(id, item);
-        if (name !== this.#nameOf(id)) this.#misnamed.set(id, name);
+        if (name !== this.nameOf(id)) this.#misnamed.set(id, name);
         await this.#rename(id, isFirst && this.#misnamed.has(id) ? bytes : undefined);
       } catch (error) {
         this.damaged.add(name);
@@ -202,7 +205,7 @@ class Folder {
   async #rename(id: string, content: Bytes | undefined): Promise<void> {
     const { logger } = this.#options;
     try {
-      if (content !== undefined) await this.#put(this.#nameOf(id), content);
+      if (content !== undefined) await this.#put(this.nameOf(id), content);
       await this.#deleteMisnamed(id);
     } catch (error) {
       logger.log("warn", "Failed converting a persisted registration; the next start tries again", {
@@ -221,10 +224,10 @@ class Folder {
   /** Our name for the file of an ID, and that of Consul 1.11 and later. */
   namesOf(id: string): readonly string[] {
     const sha256 = this.#options.crypto.sha256().update(utf8(id)).digest();
-    return [this.#nameOf(id), `${this.#path}/${toHex(sha256)}`];
+    return [this.nameOf(id), `${this.#path}/${toHex(sha256)}`];
   }
 
-  #nameOf(id: string): string {
+  nameOf(id: string): string {
     return `${this.#path}/${toHex(this.#options.crypto.md5(utf8(id)))}`;
   }
 }

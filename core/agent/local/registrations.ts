@@ -93,8 +93,8 @@ export class Registrations implements LocalApi {
   readonly #deferred = new Map<string, Timer>();
   /** The IDs of the services that a `sidecar_service` has defined. */
   readonly #sidecars = new Set<string>();
-  /** The saved checks whose service could not be loaded. */
-  readonly #orphanedChecks = new Set<CheckDefinition>();
+  /** The saved checks whose service could not be loaded, by their IDs. */
+  readonly #orphanedChecks = new Map<string, CheckDefinition>();
   readonly #commits: GroupCommit;
   readonly #ttlStates: TtlStateWriter;
   readonly #damagedChecks: DamagedChecks | undefined;
@@ -235,7 +235,7 @@ export class Registrations implements LocalApi {
   #registerService(files: FileChanges, given: ServiceDefinition, replacesChecks: boolean): readonly string[] {
     const accepted = this.#accept(given, "remote");
     const sidecar = this.#acceptSidecar(accepted, { services: this.#state.services, earlier: new Map() });
-    const isNew = !this.#state.services.has(accepted.fields.id);
+    const isNew = !this.#state.services.has(accepted.fields.id) && !this.#isFileDamaged(accepted.fields.id);
     const services = sidecar === undefined ? [accepted] : [accepted, sidecar];
     if (services.some((service) => this.#addsData(service))) this.#admit(sizeOf(given));
     // The client is told that it failed, and the next start would not find the service.
@@ -262,19 +262,27 @@ export class Registrations implements LocalApi {
       this.#saveCheck(files, check);
       this.#damagedChecks?.onCheckSaved(check.id);
     }
+    if (this.#isFileDamaged(fields.id)) this.#replaceDamagedFile(files, fields.id, { keepsChecks: !replacesChecks });
+  }
 
-    // A registration that replaces a damaged one keeps the other checks, as any registration does.
-    for (const check of this.#takeOrphanedChecks(fields.id)) {
-      if (replacesChecks) files.forgetCheck(check.id);
-      else this.#restoreCheck({ ...check, serviceId: fields.id });
+  #isFileDamaged(serviceId: string): boolean {
+    return this.#options.persisted?.isServiceFileDamaged(serviceId) === true;
+  }
+
+  /** Decides about the checks of a service whose damaged file is being overwritten or deleted. */
+  #replaceDamagedFile(files: FileChanges, serviceId: string, { keepsChecks }: { readonly keepsChecks: boolean }): void {
+    for (const check of this.#takeOrphanedChecks(serviceId)) {
+      if (keepsChecks) this.#restoreCheck(check);
+      else files.forgetCheck(check.id);
     }
-    this.#damagedChecks?.onServiceChanged();
+    if (keepsChecks) this.#damagedChecks?.onServiceRestored(serviceId);
+    this.#damagedChecks?.onServiceFileReplaced();
   }
 
   /** Leaves out the checks whose ID has been registered again. */
   #takeOrphanedChecks(serviceId: string): readonly CheckDefinition[] {
-    const checks = [...this.#orphanedChecks].filter((check) => sameName(check.serviceId, serviceId));
-    for (const check of checks) this.#orphanedChecks.delete(check);
+    const checks = [...this.#orphanedChecks.values()].filter((check) => check.serviceId === serviceId);
+    for (const check of checks) this.#orphanedChecks.delete(check.id);
     return checks.filter(({ id }) => !this.#state.checks.has(id));
   }
 
@@ -334,8 +342,7 @@ export class Registrations implements LocalApi {
     files.forgetService(id, this.#sidecars.delete(id));
     const known = this.#state.removeService(id, removal);
     for (const { check } of this.#state.checksOf(id)) this.#deregisterCheck(files, check.checkId);
-    for (const check of this.#takeOrphanedChecks(id)) files.forgetCheck(check.id);
-    this.#damagedChecks?.onServiceChanged();
+    if (this.#isFileDamaged(id)) this.#replaceDamagedFile(files, id, { keepsChecks: false });
     if (!known) this.#options.logger.log("warn", "Failed to deregister service: Service does not exist", { service: id });
   }
 
@@ -345,16 +352,9 @@ export class Registrations implements LocalApi {
     const isNew = !this.#state.checks.has(definition.id);
     if (isNew) this.#admit(sizeOf(definition));
     this.#addCheck(definition);
-    const restoreCriticalChecks = this.#damagedChecks?.onCheckSaved(definition.id);
-    if (isNew)
-      files.onFailure((undone) => {
-        if (restoreCriticalChecks === undefined) return this.#deregisterCheck(undone, definition.id);
-
-        // The damaged file must stay, or the service would be healthy after a restart.
-        restoreCriticalChecks();
-        this.#removeCheck(definition.id);
-        undone.cancelCheckWrites(definition.id);
-      });
+    const replacesDamaged = this.#damagedChecks?.onCheckSaved(definition.id);
+    // An undo would delete the damaged file, which keeps the service critical after a restart.
+    if (isNew && !replacesDamaged) files.onFailure((undone) => this.#deregisterCheck(undone, definition.id));
     this.#saveCheck(files, definition);
   }
 
@@ -390,6 +390,7 @@ export class Registrations implements LocalApi {
 
   #deregisterCheck(files: FileChanges, id: string, removal?: Removal): void {
     this.#removeCheck(id, removal);
+    this.#orphanedChecks.delete(id);
     files.forgetCheck(id);
   }
 
@@ -703,7 +704,7 @@ export class Registrations implements LocalApi {
   #loadKeptCheck(definition: CheckDefinition, obsolete: Obsolete): void {
     // The operator may restore the service's file, and it must not come back without its checks.
     if (!this.#hasOwner(definition) && this.#options.persisted?.hasDamagedServiceFile()) {
-      this.#orphanedChecks.add(definition);
+      this.#orphanedChecks.set(definition.id, definition);
       return;
     }
 

@@ -56,10 +56,6 @@ export class SyncWarnings {
     else this.#sentWithAgentToken.delete(id);
   }
 
-  wasSentWithAgentToken(checkId: string): boolean {
-    return this.#sentWithAgentToken.has(checkId);
-  }
-
   onSyncSucceeded(): void {
     this.#hasFailed = false;
     this.#warnings.clear(catalogSyncFailing, "");

@@ -60,7 +60,13 @@ function registrationsOver(
     clock,
     random: constantRandom(),
     persisted:
-      persisted && ({ damagedCheckFiles: () => [], hasDamagedServiceFile: () => false, ...persisted } as LocalPersistence),
+      persisted &&
+      ({
+        damagedCheckFiles: () => [],
+        hasDamagedServiceFile: () => false,
+        isServiceFileDamaged: () => false,
+        ...persisted,
+      } as LocalPersistence),
   });
   return { state, registrations };
 }

@@ -14,13 +14,18 @@ import {
   restart,
   service,
   startAgent,
-  syncInterval,
   ttlCheck,
 } from "./fixture.ts";
 
 const withAcls = { acl: { isEnabled: true } as AgentConfig["acl"] };
 const script = ttlCheck("s", { ttl: 0, args: ["true"], interval: hour });
 const full = () => Promise.reject(new Error("no space"));
+
+/** A full disk can still create empty files, and delete files. */
+function refuseContent(disk: Agent["disk"]): void {
+  const { put } = disk;
+  disk.put = (name, content) => (content.length > 0 ? full() : put(name, content));
+}
 
 describe("a restart", () => {
   for (const [status, downtime, expected] of [
@@ -177,17 +182,18 @@ describe("a restart", () => {
       assert.match((await disk.list("checks/")).join(), /^checks\/\w+\.damaged$/);
     });
 
-  it("a service with a damaged check stays critical if the disk refuses the check's new registration", async () => {
-    const { agent, checks } = await restartWithDamagedCheck("service:web");
-    // A full disk can still delete files.
-    const { put } = agent.disk;
-    agent.disk.put = () => Promise.reject(new Error("no space left on device"));
-    await assert.rejects(agent.local.registerCheck(ttlCheck("service:web", { serviceId: "web" })), /Nothing was registered/);
-    assert.deepEqual(checks(), ["_damaged_check:web"]);
-
-    agent.disk.put = put;
-    assert.deepEqual([...(await restart(agent)).local.checks.keys()], ["_damaged_check:web"]);
-  });
+  for (const [change, act] of Object.entries<(agent: Agent) => Promise<void>>({
+    check: ({ local }) => local.registerCheck(ttlCheck("service:web", { serviceId: "web" })),
+    service: ({ local }) =>
+      local.registerService(service("web", { checks: [ttlCheck("service:web")] }), { replaceExistingChecks: true }),
+  }))
+    it(`a service with a damaged check is critical after a restart if the disk refused the ${change}'s new registration`, async () => {
+      const { agent } = await restartWithDamagedCheck("service:web");
+      refuseContent(agent.disk);
+      await assert.rejects(act(agent), /The change is in effect/);
+      assert.deepEqual([...agent.local.checks.keys()], ["service:web"]);
+      assert.deepEqual([...(await restart(agent)).local.checks.keys()], ["_damaged_check:web"]);
+    });
 
   it("registration-denied lasts while only the agent token reports a check's failure", async () => {
     const { local, servers, warnings, clock } = await agentWithWeb({ token: "deleted" });
@@ -198,18 +204,6 @@ describe("a restart", () => {
 
     await local.registerService(service("web", { token: "new", checks: [ttlCheck("c")] }));
     await settle();
-    assert.deepEqual(warnings.names, []);
-  });
-
-  it("registration-denied ends at the next full sync after the token of a failing check works again", async () => {
-    const { local, servers, warnings, clock } = await agentWithWeb({ token: "repaired" });
-    servers.fail(/as repaired/);
-    await local.updateTtl("c", "critical", "");
-    await settle();
-    assert.deepEqual(warnings.names, ["registration-denied check c"]);
-
-    servers.before = () => undefined;
-    await clock.advance(syncInterval);
     assert.deepEqual(warnings.names, []);
   });
 
@@ -260,6 +254,35 @@ describe("a restart", () => {
     assert.ok(local.checks.has("_service_maintenance:web"));
   });
 
+  it("a service whose file was damaged keeps its checks if the disk refuses its new registration", async () => {
+    const { agent } = await restartWithDamagedFiles("services/");
+    const [checkFile = ""] = await agent.disk.list("checks/");
+    refuseContent(agent.disk);
+    await assert.rejects(agent.local.registerService(service("web")), /The change is in effect/);
+    assert.deepEqual([...agent.local.checks.keys()], ["c"]);
+    assert.ok(await agent.disk.get(checkFile));
+  });
+
+  it("a service whose file was damaged takes the new definition of a check that it had before", async () => {
+    const { agent } = await restartWithDamagedFiles("services/");
+    await agent.local.registerService(service("web", { checks: [ttlCheck("c", { notes: "new" })] }));
+    assert.equal(agent.local.checks.get("c")?.check.notes, "new");
+  });
+
+  it("a service whose own file and check file were damaged is critical when it is registered without the check", async () => {
+    const { agent, checksAfterRestart } = await restartWithDamagedFiles("services/", "checks/");
+    await agent.local.registerService(service("web"));
+    assert.deepEqual([...agent.local.checks.keys()], ["_damaged_check:web"]);
+    assert.deepEqual(await checksAfterRestart(), ["_damaged_check:web"]);
+  });
+
+  it("a service whose file was damaged does not get back a check that was deregistered meanwhile", async () => {
+    const { agent } = await restartWithDamagedFiles("services/");
+    await agent.local.deregisterCheck("c");
+    await agent.local.registerService(service("web"));
+    assert.deepEqual([...agent.local.checks.keys()], []);
+  });
+
   it("a service whose file was damaged loses its checks when it is deregistered", async () => {
     const { agent, checksAfterRestart } = await restartWithDamagedFiles("services/");
     await agent.local.deregisterService("web");
@@ -269,7 +292,8 @@ describe("a restart", () => {
 
   for (const [change, act] of Object.entries<(agent: Agent) => Promise<void>>({
     deregistered: ({ local }) => local.deregisterService("web"),
-    "registered again": ({ local }) => local.registerService(service("web")),
+    "registered with replaceExistingChecks": ({ local }) =>
+      local.registerService(service("web"), { replaceExistingChecks: true }),
   }))
     it(`the damaged check file of a damaged service affects no service at the next start, after it is ${change}`, async () => {
       const { agent, checksAfterRestart } = await restartWithDamagedFiles("services/", "checks/");
