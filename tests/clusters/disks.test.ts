@@ -1,4 +1,5 @@
 /** Disks of a group under load that are copied, restored elsewhere, left behind, or full. */
+import { statSync } from "node:fs";
 import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before } from "node:test";
@@ -250,6 +251,13 @@ describe("a server whose disk is full", () => {
     const [first] = group.servers as [Server];
     assert.equal((await request(first.ports.http, "PUT", "/v1/catalog/register", database)).status, 200);
     await group.fresh();
+    // A new server creates the file with its commit index after a second, and needs space for it.
+    for (const { folder } of group.servers)
+      await waitFor(
+        async () => statSync(join(folder, "raft/wal/durable"), { throwIfNoEntry: false })?.size ?? 0,
+        (size) => size > 0,
+      );
+
     const from = group.servers.map(({ agent }) => agent.output.length);
     const failed = () => group.servers.filter(({ agent }, at) => cannotWrite.test(agent.output.slice(from[at])));
     while (failed().length < 2) {
