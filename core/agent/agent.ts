@@ -18,7 +18,6 @@
  *   cache/, events/       the agent cache, and user events
  *   cluster-warnings/     the warnings of the other agents
  *   extension.ts          for plugins that extend a server
- *   internal.ts           the internals that built-in features use
  *
  * The agent never looks for a runtime. Every port is a constructor argument, so the simulator runs
  * this same file.

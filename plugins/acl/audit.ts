@@ -1,5 +1,7 @@
 /** Names the targets of ACL writes for the audit log. */
-import { type AclTable, type AuditDetails, type AuditTarget, auditTarget, shortId } from "../../core/agent/internal.ts";
+import type { AclTable } from "../../core/catalog/model/acl-records.ts";
+import type { AuditTarget } from "../../core/types/audit.ts";
+import { type AuditDetails, auditTarget, shortId } from "../../core/values/audit.ts";
 import type { AclRequest } from "./requests.ts";
 
 const kinds: Readonly<Record<AclTable, string>> = {

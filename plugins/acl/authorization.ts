@@ -1,5 +1,6 @@
 /** Permissions under the names of the API, and the answers of `explain` and `suggest`. */
-import { type Action, aclResources, goQuote, isNamedResource } from "../../core/agent/internal.ts";
+import { type Action, aclResources, isNamedResource } from "../../core/acl/authorizer.ts";
+import { goQuote } from "../../core/go/text.ts";
 import { AgentError, type Permission } from "../../core/plugin/mod.ts";
 
 export type AuthorizationRequest = { readonly Resource: string; readonly Access: string; readonly Segment: string };

@@ -1,19 +1,17 @@
 /** The expansion of a token: the records that it links to, and the settings that apply. */
+
+import type { ReadOptions } from "../../core/api/store.ts";
 import {
   type AclRecordByTable,
   type AclRecordQueryKind,
   aclRecordQuery,
-  type Call,
-  decodeAclRecord,
-  encodeAclRecord,
-  Fields,
   type PolicyOrRoleLink,
-  type ReadOptions,
-  readCall,
-  type Struct,
-  structsField,
   type TokenRecord,
-} from "../../core/agent/internal.ts";
+} from "../../core/catalog/model/acl-records.ts";
+import { Fields } from "../../core/codec/fields.ts";
+import { type Call, readCall } from "../../core/endpoints/dispatch/method.ts";
+import { decodeAclRecord, encodeAclRecord } from "../../core/endpoints/wire/acl.ts";
+import { type Struct, structsField } from "../../core/endpoints/wire/values.ts";
 import type { AgentConfig, StoreApi } from "../../core/plugin/mod.ts";
 
 interface Expansion {

@@ -1,21 +1,11 @@
 /** Explains the decisions about one token, and finds the rules that it lacks. */
-import {
-  anonymousToken,
-  appliesInDatacenter,
-  type Caller,
-  hclQuote,
-  isNamedResource,
-  mergeRules,
-  normalizeResourceName,
-  permits,
-  type Rule,
-  ruleKeyOf,
-  ruleSourcesOf,
-  type TokenRuleSource,
-  tokenRulesInDatacenter,
-  visitAll,
-  withImpliedIntentions,
-} from "../../core/agent/internal.ts";
+import { anonymousToken, type Caller } from "../../core/acl/acl.ts";
+import { isNamedResource, normalizeResourceName, type Rule } from "../../core/acl/authorizer.ts";
+import { mergeRules, ruleKeyOf, withImpliedIntentions } from "../../core/acl/compile.ts";
+import { appliesInDatacenter, ruleSourcesOf, type TokenRuleSource, tokenRulesInDatacenter } from "../../core/acl/grants.ts";
+import { permits } from "../../core/acl/rule-index.ts";
+import { hclQuote } from "../../core/acl/translate.ts";
+import { visitAll } from "../../core/limits/steps.ts";
 import type { Permission, Steps } from "../../core/plugin/mod.ts";
 import { type AclDecisionExplanation, authorizationRequestOf, type PolicySuggestion } from "./authorization.ts";
 

@@ -1,5 +1,8 @@
 /** Tokens as the API from before Consul 1.4 shows them. Their secret is their only name. */
-import type { Indexed, StructReader, TokenRecord } from "../../core/agent/internal.ts";
+
+import type { StructReader } from "../../core/acl/structs.ts";
+import type { TokenRecord } from "../../core/catalog/model/acl-records.ts";
+import type { Indexed } from "../../core/catalog/model/records.ts";
 
 export interface LegacyDraft {
   /** Any text. A draft with "" gets a random one. */

@@ -9,9 +9,12 @@
  *   explain.ts    explain and suggest     permission-queries.ts   their shapes
  *   legacy.ts     tokens of Consul 1.3    server-token.ts         a server's own agent token
  */
-import { leaderRoutines, type Rpc, rpcMethods, type ServerContext } from "../../core/agent/internal.ts";
+
 import type { AgentTokensApi, InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/mod.ts";
-import { apiContext, httpRoutes } from "../http/internal.ts";
+import type { Rpc, ServerContext } from "../../core/plugin/rpc.ts";
+import { leaderRoutines, rpcMethods } from "../../core/plugin/server.ts";
+import { apiContext } from "../http/context.ts";
+import { httpRoutes } from "../http/route.ts";
 import { AclAdmin } from "./admin/admin.ts";
 import { AclLeaderRoutine } from "./leader/leader.ts";
 import { AclReplicator } from "./leader/replication.ts";

@@ -1,17 +1,17 @@
 /** Finds and completes records, and has those with which every cluster begins. */
+
+import { managementPolicyId, readOnlyPolicyId } from "../../core/acl/acl.ts";
+import { hashSecret } from "../../core/acl/secrets.ts";
+import { newToken } from "../../core/acl/tokens.ts";
+import type { Catalog } from "../../core/catalog/catalog.ts";
 import {
   type AclRecordByTable,
   type AclRecordQueryKind,
   type AclTable,
   aclRecordQuery,
-  type Catalog,
-  hashSecret,
-  managementPolicyId,
-  newToken,
-  readOnlyPolicyId,
   type TokenRecord,
   type UnindexedAclRecord,
-} from "../../core/agent/internal.ts";
+} from "../../core/catalog/model/acl-records.ts";
 import type { Clock, Crypto } from "../../core/plugin/mod.ts";
 
 /** The parts of a server against which a record is checked. */

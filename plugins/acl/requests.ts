@@ -1,17 +1,11 @@
 /** Changes tokens, policies, roles, auth methods and binding rules. The store reads them. */
-import type {
-  AclRecordByTable,
-  AclRecordInput,
-  AclTable,
-  AuditDetails,
-  BlockingOptions,
-  Consistency,
-  LogIndex,
-  ReadOptions,
-  TokenRecord,
-  TokenWithRolesAndPolicies,
-} from "../../core/agent/internal.ts";
+
+import type { AclRecordInput } from "../../core/acl/structs.ts";
+import type { BlockingOptions, Consistency, ReadOptions } from "../../core/api/store.ts";
+import type { AclRecordByTable, AclTable, TokenRecord, TokenWithRolesAndPolicies } from "../../core/catalog/model/acl-records.ts";
 import type { EpochMillis, Permission, StringMap } from "../../core/plugin/mod.ts";
+import type { LogIndex } from "../../core/types/ids.ts";
+import type { AuditDetails } from "../../core/values/audit.ts";
 import type { AclDecisionExplanation, PolicySuggestion } from "./authorization.ts";
 import type { LegacyDraft, LegacyToken } from "./legacy.ts";
 

@@ -1,14 +1,9 @@
 /** `acl.issue_agent_tokens`: a server makes the token of its own node. */
-import {
-  type AgentIdentity,
-  type Catalog,
-  type Consistency,
-  findAgentToken,
-  newAgentToken,
-  rejected,
-  topics,
-  type Unwatch,
-} from "../../core/agent/internal.ts";
+import { type AgentIdentity, findAgentToken, newAgentToken } from "../../core/acl/tokens.ts";
+import type { Consistency } from "../../core/api/store.ts";
+import type { Catalog } from "../../core/catalog/catalog.ts";
+import { topics, type Unwatch } from "../../core/catalog/tables/watch.ts";
+import { rejected } from "../../core/errors/errors.ts";
 import {
   type AgentConfig,
   type AgentTokensApi,

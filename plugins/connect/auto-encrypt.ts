@@ -8,19 +8,10 @@
  * Gossip names the servers, so every way to join works. Renewals take the way of the first request,
  * which needs no certificate. So a client recovers even after its own has expired.
  */
-import {
-  autoEncryptDenied,
-  autoEncryptFailing,
-  type Call,
-  type Certificates,
-  type ClientContext,
-  dialPrerequisites,
-  isServerOutageError,
-  isUncheckedTokenError,
-  type Random,
-  randomBelow,
-  WarningGroup,
-} from "../../core/agent/internal.ts";
+
+import { isUncheckedTokenError } from "../../core/acl/denial.ts";
+import type { Call } from "../../core/endpoints/dispatch/method.ts";
+import { isServerOutageError } from "../../core/errors/errors.ts";
 import {
   type Address,
   type AgentConfig,
@@ -40,6 +31,12 @@ import {
   type StoreApi,
   type WarningSink,
 } from "../../core/plugin/mod.ts";
+import type { ClientContext } from "../../core/plugin/rpc.ts";
+import { dialPrerequisites } from "../../core/plugin/server.ts";
+import type { Certificates } from "../../core/ports/certificates.ts";
+import { type Random, randomBelow } from "../../core/ports/mod.ts";
+import { WarningGroup } from "../../core/warnings/group.ts";
+import { autoEncryptDenied, autoEncryptFailing } from "../../core/warnings/network.ts";
 import { leafSubjectNames, placeholderTrustDomain } from "./ca/names.ts";
 import { type AutoEncryptResponse, autoEncryptSignCall } from "./ca/rpc.ts";
 import { renewalDelay } from "./leaf-holder.ts";

@@ -2,25 +2,20 @@
  * The leader's work for config entries and intentions. In the primary datacenter it writes those of
  * `config_entries.bootstrap` that are missing. In any other it copies the primary's.
  */
-import {
-  bootstrapEntryRejected,
-  type Command,
-  type ConfigEntry,
-  type ConfigEntryRecord,
-  caseInsensitiveKey,
-  entryKinds,
-  type Intention,
-  intentionsKind,
-  isEntryKind,
-  isPrimaryDatacenter,
-  type LeaderRoutine,
-  normalizeAndValidateEntry,
-  SecondaryReplicator,
-  type SecondaryReplicatorOptions,
-  storedOrDerivedId,
-  unsupportedEntryKinds,
-} from "../../core/agent/internal.ts";
+
+import { SecondaryReplicator, type SecondaryReplicatorOptions } from "../../core/agent/leader/replication.ts";
+import type { Command } from "../../core/catalog/model/commands.ts";
+import type { ConfigEntryRecord } from "../../core/catalog/model/connect-records.ts";
+import { caseInsensitiveKey } from "../../core/catalog/tables/table.ts";
+import { isPrimaryDatacenter } from "../../core/config/acl.ts";
+import type { ConfigEntry } from "../../core/connect/config-entries.ts";
+import { normalizeAndValidateEntry } from "../../core/connect/entry-rules.ts";
+import { entryKinds, isEntryKind, unsupportedEntryKinds } from "../../core/connect/entry-schema.ts";
+import { type Intention, storedOrDerivedId } from "../../core/connect/intentions.ts";
+import { intentionsKind } from "../../core/connect/service-intentions.ts";
 import { type AgentConfig, messageOf } from "../../core/plugin/mod.ts";
+import type { LeaderRoutine } from "../../core/plugin/server.ts";
+import { bootstrapEntryRejected } from "../../core/warnings/features.ts";
 import { supportsIntentionEntries } from "./supported-kinds.ts";
 import { type TableReplicationSpec, type TableReplicatorOptions, tableReplicator } from "./table-copy.ts";
 

@@ -8,17 +8,14 @@
  * Only readers cause work, so a service that is gone costs neither a timer nor a signature. Two
  * tokens never share a key.
  */
-import {
-  type BlockingOptions,
-  type CacheMeta,
-  effectiveWait,
-  FairSemaphore,
-  LruCache,
-  type ServiceId,
-  Turns,
-  untilPermissionsChange,
-  type WriteOptions,
-} from "../../core/agent/internal.ts";
+
+import { untilPermissionsChange } from "../../core/api/acl.ts";
+import type { CacheMeta } from "../../core/api/cache.ts";
+import { type BlockingOptions, effectiveWait, type WriteOptions } from "../../core/api/store.ts";
+import type { ServiceId } from "../../core/connect/spiffe.ts";
+import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
+import { LruCache } from "../../core/limits/lru-cache.ts";
+import { Turns } from "../../core/limits/turns.ts";
 import {
   type AgentApi,
   AgentError,

@@ -13,23 +13,21 @@
  * The tables, and the RPC methods with which our agents read them, belong to every
  * server. So central service configuration works without this plugin.
  */
-import {
-  authorizeRequest,
-  caRoots,
-  checkBootstrapEntries,
-  discoveryChain,
-  gaugeEmitters,
-  intentionApplyHandler,
-  leaderRoutines,
-  meshHandlers,
-  permissionsTo,
-  queryPrerequisites,
-  readHandler,
-  rpcMethods,
-  type ServerContext,
-} from "../../core/agent/internal.ts";
+
+import { permissionsTo } from "../../core/acl/operations.ts";
+import { authorizeRequest } from "../../core/api/admit.ts";
+import { checkBootstrapEntries } from "../../core/config/bootstrap-entries.ts";
+import { meshHandlers } from "../../core/endpoints/config-entry.ts";
+import { caRoots } from "../../core/endpoints/connect-ca.ts";
+import { discoveryChain } from "../../core/endpoints/discovery-chain.ts";
+import { readHandler } from "../../core/endpoints/dispatch/read-method.ts";
+import { intentionApplyHandler } from "../../core/endpoints/intention.ts";
 import type { AgentApi, ExtensionPoint, InternalContext, InternalPlugin } from "../../core/plugin/mod.ts";
-import { type ApiContext, apiContext, httpRoutes, type Route } from "../http/internal.ts";
+import { gaugeEmitters } from "../../core/plugin/plugin.ts";
+import type { ServerContext } from "../../core/plugin/rpc.ts";
+import { leaderRoutines, queryPrerequisites, rpcMethods } from "../../core/plugin/server.ts";
+import { type ApiContext, apiContext } from "../http/context.ts";
+import { httpRoutes, type Route } from "../http/route.ts";
 import { setUpAutoEncrypt } from "./auto-encrypt.ts";
 import { Ca } from "./ca/ca.ts";
 import { createCaExpiryEmitter } from "./ca/expiry.ts";

@@ -1,18 +1,18 @@
 /** A round of replication for a table whose list has the whole records. */
+
 import {
-  type Command,
-  type Indexed,
-  type LogIndex,
   type PrimaryReadOptions,
-  type QueryOf,
   type ReplicationRound,
-  type ResultItemOf,
-  type ServerContext,
-  Turns,
   waitForPrimaryChange,
   writeReplicatedRecords,
-} from "../../core/agent/internal.ts";
+} from "../../core/agent/leader/replication.ts";
+import type { Command } from "../../core/catalog/model/commands.ts";
+import type { QueryOf, ResultItemOf } from "../../core/catalog/model/queries.ts";
+import type { Indexed } from "../../core/catalog/model/records.ts";
+import { Turns } from "../../core/limits/turns.ts";
 import { AgentError, type Clock, deepEqual, type StoreApi } from "../../core/plugin/mod.ts";
+import type { ServerContext } from "../../core/plugin/rpc.ts";
+import type { LogIndex } from "../../core/types/ids.ts";
 
 type ListKind = "configEntries" | "intentions";
 

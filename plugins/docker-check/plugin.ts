@@ -3,20 +3,12 @@
  *
  *   create ──its ID──► start: the output ──► inspect: the exit code
  */
-import {
-  badRequest,
-  type CheckDefinition,
-  type CheckOutcome,
-  checkTypes,
-  failureOutcome,
-  type RunDependencies,
-  type RunLimits,
-  rejected,
-  scriptOutput,
-  statusOfExitCode,
-  tailOutput,
-  unsupportedOutcome,
-} from "../../core/agent/internal.ts";
+
+import { scriptOutput, tailOutput } from "../../core/agent/checks/output.ts";
+import { failureOutcome, type RunDependencies, statusOfExitCode, unsupportedOutcome } from "../../core/agent/checks/runs.ts";
+import type { CheckDefinition } from "../../core/config/definitions/definitions.ts";
+import { badRequest, rejected } from "../../core/errors/errors.ts";
+import { type CheckOutcome, checkTypes, type RunLimits } from "../../core/plugin/check-types.ts";
 import {
   AgentError,
   type Bytes,

@@ -1,5 +1,6 @@
 /** The gRPC calls that a client agent makes. */
-import { firstByte, type Http2, type Http2Stream, type WriteOptions } from "../../core/agent/internal.ts";
+
+import type { WriteOptions } from "../../core/api/store.ts";
 import {
   AgentError,
   abortWith,
@@ -11,6 +12,8 @@ import {
   type Millis,
   withTimeout,
 } from "../../core/plugin/mod.ts";
+import type { Http2, Http2Stream } from "../../core/ports/mod.ts";
+import { firstByte } from "../../core/rpc/first-byte.ts";
 import { contentType, frameMessage, headerValue, messagesOf, statusCodes, tokenHeader } from "./grpc.ts";
 
 export interface Dialer {

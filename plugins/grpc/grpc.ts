@@ -1,6 +1,7 @@
 /** gRPC over HTTP/2: messages with their lengths, and the status that ends a call. */
-import type { Http2Headers, Http2Stream } from "../../core/agent/internal.ts";
+
 import { AgentError, type Bytes, type Cancel, concat } from "../../core/plugin/mod.ts";
+import type { Http2Headers, Http2Stream } from "../../core/ports/mod.ts";
 
 export const statusCodes = {
   ok: 0,

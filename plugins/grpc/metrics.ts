@@ -1,5 +1,5 @@
 /** Counts connections and calls. Consul's label for gRPC on the server port is "internal". */
-import type { Metrics } from "../../core/agent/internal.ts";
+import type { Metrics } from "../../core/ports/mod.ts";
 
 type Counter = ReturnType<Metrics["counter"]>;
 type Gauge = ReturnType<Metrics["gauge"]>;

@@ -2,15 +2,10 @@
  * Cluster peering is not supported, but Consul's agents keep querying it for each sidecar. These
  * methods return empty results, and block like queries whose result never changes.
  */
-import {
-  type AclApi,
-  type Caller,
-  effectiveWait,
-  type Random,
-  type ServerContext,
-  untilPermissionsChange,
-  withJitter,
-} from "../../core/agent/internal.ts";
+
+import type { Caller } from "../../core/acl/acl.ts";
+import { type AclApi, untilPermissionsChange } from "../../core/api/acl.ts";
+import { effectiveWait } from "../../core/api/store.ts";
 import {
   type AgentApi,
   AgentError,
@@ -21,6 +16,9 @@ import {
   type Permission,
   parseDuration,
 } from "../../core/plugin/mod.ts";
+import type { ServerContext } from "../../core/plugin/rpc.ts";
+import type { Random } from "../../core/ports/mod.ts";
+import { withJitter } from "../../core/time/waiters.ts";
 import { type Call, frameMessage, type GrpcMethodHandler, ok, tokenHeader } from "./grpc.ts";
 import { peeringRequest, trustBundleResponse } from "./messages.ts";
 import { decodeMessage, encodeMessage } from "./protobuf.ts";

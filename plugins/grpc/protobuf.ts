@@ -3,7 +3,9 @@
  * have the same names, so records need no second set of encoders and decoders.
  */
 import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
-import { depthMax, type Encodable, Fields, Float, Malformed, type Struct, type Value } from "../../core/agent/internal.ts";
+import { Fields } from "../../core/codec/fields.ts";
+import { depthMax, type Encodable, Float, Malformed, type Value } from "../../core/codec/msgpack.ts";
+import type { Struct } from "../../core/endpoints/wire/values.ts";
 import { type Bytes, emptyBytes, messageOf, text } from "../../core/plugin/mod.ts";
 
 /** The fields of a message, by their numbers. */

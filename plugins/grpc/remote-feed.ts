@@ -2,17 +2,13 @@
  * Fills a feed from another datacenter with blocking queries. Servers of every version support
  * them, and they share the connection and the failover of all other calls to that datacenter.
  */
-import {
-  type CheckServiceNode,
-  healthQueryForSubscription,
-  type ReadOptions,
-  readCacheKey,
-  type ServiceHealthFeed,
-  type SubscriptionKey,
-  serviceInstanceKey,
-  stateReplacedReason,
-  type WorkQueue,
-} from "../../core/agent/internal.ts";
+
+import { type ServiceHealthFeed, serviceInstanceKey, stateReplacedReason } from "../../core/agent/server/subscriptions/feed.ts";
+import { readCacheKey } from "../../core/api/read-key.ts";
+import type { ReadOptions } from "../../core/api/store.ts";
+import type { CheckServiceNode } from "../../core/catalog/model/records.ts";
+import { healthQueryForSubscription, type SubscriptionKey } from "../../core/endpoints/subscribe.ts";
+import type { WorkQueue } from "../../core/limits/scheduler.ts";
 import type { StoreApi } from "../../core/plugin/mod.ts";
 
 /**

@@ -1,12 +1,7 @@
 /** Reads the request of each call, finds its method, and sends the status. */
-import {
-  anonymousToken,
-  errorCodeOf,
-  type Http2,
-  type Http2ServerStream,
-  Malformed,
-  type ServerContext,
-} from "../../core/agent/internal.ts";
+import { anonymousToken } from "../../core/acl/acl.ts";
+import { Malformed } from "../../core/codec/msgpack.ts";
+import { errorCodeOf } from "../../core/errors/errors.ts";
 import {
   type Address,
   AgentError,
@@ -19,6 +14,8 @@ import {
   utf8,
   withTimeout,
 } from "../../core/plugin/mod.ts";
+import type { ServerContext } from "../../core/plugin/rpc.ts";
+import type { Http2, Http2ServerStream } from "../../core/ports/mod.ts";
 import {
   type Call,
   contentType,

@@ -6,23 +6,18 @@
  *
  * A client that comes back with an index gets everything again.
  */
-import {
-  type AclApi,
-  batchesOf,
-  type ChangeEncoding,
-  type CloseReason,
-  type EventWriter,
-  encodeCheckServiceNode,
-  type Fields,
-  findNonDefaultTenancyField,
-  type InstanceChange,
-  type LogIndex,
-  type ServerContext,
-  type SubscriptionKey,
-  Subscriptions,
-  tokenForRemote,
-} from "../../core/agent/internal.ts";
+
+import type { ChangeEncoding, InstanceChange } from "../../core/agent/server/subscriptions/feed.ts";
+import { batchesOf, type EventWriter } from "../../core/agent/server/subscriptions/subscriber.ts";
+import { Subscriptions } from "../../core/agent/server/subscriptions/subscriptions.ts";
+import type { AclApi } from "../../core/api/acl.ts";
+import { tokenForRemote } from "../../core/api/remote-datacenter.ts";
+import type { Fields } from "../../core/codec/fields.ts";
+import type { CloseReason, SubscriptionKey } from "../../core/endpoints/subscribe.ts";
+import { encodeCheckServiceNode, findNonDefaultTenancyField } from "../../core/endpoints/wire/records.ts";
 import { AgentError, type Bytes, type Clock, concat } from "../../core/plugin/mod.ts";
+import type { ServerContext } from "../../core/plugin/rpc.ts";
+import type { LogIndex } from "../../core/types/ids.ts";
 import { type Call, frameMessage, type GrpcMethodHandler, type Status, statusCodes } from "./grpc.ts";
 import {
   eventDescriptor,

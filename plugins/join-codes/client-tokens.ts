@@ -1,17 +1,13 @@
 /** `acl.issue_agent_tokens`: a server makes the tokens of the clients that redeem a join code. */
-import {
-  type AclCommand,
-  type AgentIdentity,
-  findAgentToken,
-  foldCase,
-  type JoinCodeUse,
-  nameKey,
-  newAgentToken,
-  rejected,
-  type ServerContext,
-  type TokenRecord,
-} from "../../core/agent/internal.ts";
+
+import { type AgentIdentity, findAgentToken, newAgentToken } from "../../core/acl/tokens.ts";
+import { nameKey } from "../../core/agent/members/index-keys.ts";
+import type { AclCommand, TokenRecord } from "../../core/catalog/model/acl-records.ts";
+import type { JoinCodeUse } from "../../core/catalog/model/join-code-records.ts";
+import { rejected } from "../../core/errors/errors.ts";
 import type { AgentConfig, Clock, Crypto } from "../../core/plugin/mod.ts";
+import type { ServerContext } from "../../core/plugin/rpc.ts";
+import { foldCase } from "../../core/values/names.ts";
 
 interface ClientTokensOptions extends Pick<ServerContext, "catalog" | "store" | "members"> {
   readonly clock: Clock;

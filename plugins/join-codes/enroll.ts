@@ -8,21 +8,14 @@
  * lost answer or a crash costs no use. The settings replace it, and later starts ask nobody. The
  * cluster's CAs are beside it, in ID-ca.pem (security.ts).
  */
-import {
-  type ConfigDefaultsContext,
-  configError,
-  createKeyPair,
-  deriveJoinCodeKeys,
-  type FileStore,
-  type JoinCode,
-  type JoinGrant,
-  type KeyPair,
-  parseCode,
-  rejectJoinCodeAsAddress,
-  type Setting,
-  type Settings,
-} from "../../core/agent/internal.ts";
+
+import { type JoinCode, parseCode, rejectJoinCodeAsAddress } from "../../core/acl/join-code.ts";
+import { createKeyPair, deriveJoinCodeKeys, type JoinGrant, type KeyPair } from "../../core/acl/join-code-exchange.ts";
+import type { Setting, Settings } from "../../core/config/schema/decode.ts";
+import { configError } from "../../core/config/schema/values.ts";
 import { type Host, text, utf8 } from "../../core/plugin/mod.ts";
+import type { ConfigDefaultsContext } from "../../core/plugin/plugin.ts";
+import type { FileStore } from "../../core/ports/mod.ts";
 import { chooseAddressPortsAndName, isOwnAddress } from "./placement.ts";
 import { type EnrollRuntime, redeem } from "./redeem.ts";
 import { type AclAndTlsNeeds, aclAndTlsConfigFromGrant, aclAndTlsNeedsOf } from "./security.ts";

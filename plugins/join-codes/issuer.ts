@@ -1,29 +1,31 @@
 /** A server as the issuer of join codes. The log decides who gets the last use. */
+
 import {
-  type AclApi,
   createCode,
   deriveKey,
-  type EnrollmentRejectReason,
   grantedServersMax,
   isHostName,
-  type JoinCodeCommand,
+  type JoinGrant,
+  openRequest,
+  type RedeemRequest,
+  type RedeemResponse,
+  type VerifiedRedeemRequest,
+} from "../../core/acl/join-code-exchange.ts";
+import { serverOf } from "../../core/agent/members/servers.ts";
+import type { AclApi } from "../../core/api/acl.ts";
+import { requirePermissions } from "../../core/api/admit.ts";
+import type { JoinCodeCommand } from "../../core/catalog/model/commands.ts";
+import {
+  type EnrollmentRejectReason,
   type JoinCodeLimits,
   type JoinCodeRecord,
   type JoinCodeRejectReason,
   type JoinCodeUse,
-  type JoinGrant,
   type ListedJoinCode,
-  openRequest,
-  type RedeemRequest,
-  type RedeemResponse,
-  requirePermissions,
-  type ServerContext,
-  serverOf,
   toListedJoinCode,
-  type VerifiedRedeemRequest,
   validateJoinCodeLimits,
   withJoinCodeUseCounted,
-} from "../../core/agent/internal.ts";
+} from "../../core/catalog/model/join-code-records.ts";
 import {
   type Address,
   type AgentApi,
@@ -33,6 +35,7 @@ import {
   formatAddress,
   type Logger,
 } from "../../core/plugin/mod.ts";
+import type { ServerContext } from "../../core/plugin/rpc.ts";
 import { ClientAgentTokenIssuer } from "./client-tokens.ts";
 
 interface ServerIssuerOptions {

@@ -2,15 +2,12 @@
  * Chooses a new agent's bind address. On the issuer's own machine, where people try things out, it
  * also chooses ports and a name that the agents there do not have.
  */
-import {
-  defaultSettings,
-  type Issuer,
-  isOnLoopback,
-  parseHttpUrl,
-  parseUnmappedIp,
-  type Settings,
-  specialNetworks,
-} from "../../core/agent/internal.ts";
+
+import { type Issuer, isOnLoopback } from "../../core/acl/join-code.ts";
+import type { Settings } from "../../core/config/schema/decode.ts";
+import { defaultSettings } from "../../core/config/schema/defaults.ts";
+import { parseHttpUrl } from "../../core/go/http-url.ts";
+import { parseUnmappedIp, specialNetworks } from "../../core/go/ip.ts";
 import { type Address, AgentError, type Host, inNetworks, type Millis, type Streams, toHex } from "../../core/plugin/mod.ts";
 import type { EnrollRuntime } from "./redeem.ts";
 

@@ -6,25 +6,19 @@
  *
  * core/catalog/model/join-code-records.ts has the invariants.
  */
+
+import { permissionsTo } from "../../core/acl/operations.ts";
+import { authorizeRequest } from "../../core/api/admit.ts";
 import {
-  authorizeRequest,
   defaultJoinCodeLimits,
   type JoinCodeLimits,
-  permissionsTo,
-  rpcMethods,
   validateJoinCodeLimits,
-} from "../../core/agent/internal.ts";
+} from "../../core/catalog/model/join-code-records.ts";
 import { AgentError, type InternalContext, type InternalPlugin, type Permission, parseDuration } from "../../core/plugin/mod.ts";
-import {
-  emptyReply,
-  HttpError,
-  type HttpRequest,
-  httpRoutes,
-  isPretty,
-  jsonReply,
-  parseWriteOptions,
-  type Route,
-} from "../http/internal.ts";
+import { rpcMethods } from "../../core/plugin/server.ts";
+import { isPretty, parseWriteOptions } from "../http/query.ts";
+import { emptyReply, HttpError, jsonReply } from "../http/reply.ts";
+import { type HttpRequest, httpRoutes, type Route } from "../http/route.ts";
 import { enroll } from "./enroll.ts";
 import { ServerJoinCodeIssuer } from "./issuer.ts";
 import { createJoinCodeCall, joinCodeMethods, listCall, permissionsToCreate, revokeCall } from "./wire.ts";

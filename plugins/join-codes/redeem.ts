@@ -1,20 +1,16 @@
 /** Carries a new agent's request to the issuer: by RPC to a server, by HTTP to a rendezvous. */
+
+import { describeIssuer, isOnLoopback } from "../../core/acl/join-code.ts";
 import {
-  callOnce,
-  configError,
-  describeIssuer,
-  type EnrollmentRejectReason,
-  firstByte,
-  isOnLoopback,
-  type JoinCodeRejectReason,
   type JoinGrant,
   openResponse,
   type RedeemParameters,
   type RedeemRequest,
-  RpcClient,
   redeemPath,
   sealRequest,
-} from "../../core/agent/internal.ts";
+} from "../../core/acl/join-code-exchange.ts";
+import type { EnrollmentRejectReason, JoinCodeRejectReason } from "../../core/catalog/model/join-code-records.ts";
+import { configError } from "../../core/config/schema/values.ts";
 import {
   type Address,
   AgentError,
@@ -28,6 +24,8 @@ import {
   text,
   utf8,
 } from "../../core/plugin/mod.ts";
+import { callOnce, RpcClient } from "../../core/rpc/client.ts";
+import { firstByte } from "../../core/rpc/first-byte.ts";
 import { redeemCall } from "./wire.ts";
 
 export type EnrollRuntime = Required<Pick<Runtime, "clock" | "crypto" | "host" | "streams" | "httpClient" | "openStorage">> &

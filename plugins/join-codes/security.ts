@@ -3,7 +3,11 @@
  * with which `auto_encrypt` fetches its certificate. A server gets only settings: its certificate
  * lets it bypass all ACLs, so that must come from the holder of the CA's key.
  */
-import { buildTlsAndAutoEncrypt, type JoinGrant, type Setting, type Settings, Values } from "../../core/agent/internal.ts";
+
+import type { JoinGrant } from "../../core/acl/join-code-exchange.ts";
+import type { Setting, Settings } from "../../core/config/schema/decode.ts";
+import { Values } from "../../core/config/schema/values.ts";
+import { buildTlsAndAutoEncrypt } from "../../core/config/tls.ts";
 import type { Host } from "../../core/plugin/mod.ts";
 
 export interface AclAndTlsNeeds {

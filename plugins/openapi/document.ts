@@ -1,7 +1,7 @@
 /** Joins the route table with the descriptions of the topics. */
 import type { JsonObject } from "../../core/plugin/mod.ts";
 import { proconsulVersion } from "../../core/version.ts";
-import type { Method, Route } from "../http/internal.ts";
+import type { Method, Route } from "../http/route.ts";
 import { BodySchemas } from "./derived.ts";
 import {
   type Content,

@@ -1,6 +1,6 @@
 /** The form in which topics describe operations, and the parameters and headers that they share. */
 import type { JsonObject } from "../../core/plugin/mod.ts";
-import type { Method } from "../http/internal.ts";
+import type { Method } from "../http/route.ts";
 import {
   boolean,
   duration,

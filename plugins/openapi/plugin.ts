@@ -12,7 +12,9 @@
  * route, an answer or a permission differs from its description.
  */
 import type { InternalPlugin } from "../../core/plugin/mod.ts";
-import { httpRoutes, isPretty, jsonBody, jsonHeaders, routeTableExtensionPoint, type SharedReply } from "../http/internal.ts";
+import { isPretty } from "../http/query.ts";
+import { jsonBody, jsonHeaders, type SharedReply } from "../http/reply.ts";
+import { httpRoutes, routeTableExtensionPoint } from "../http/route.ts";
 
 export const openapiPlugin: InternalPlugin = {
   kind: "internal",

@@ -1,13 +1,8 @@
 /** The state of a service of the operating system. Consul has such checks only on Windows. */
-import {
-  type CheckDefinition,
-  type CheckOutcome,
-  checkTypes,
-  failureOutcome,
-  type RunDependencies,
-  type RunLimits,
-  unsupportedOutcome,
-} from "../../core/agent/internal.ts";
+
+import { failureOutcome, type RunDependencies, unsupportedOutcome } from "../../core/agent/checks/runs.ts";
+import type { CheckDefinition } from "../../core/config/definitions/definitions.ts";
+import { type CheckOutcome, checkTypes, type RunLimits } from "../../core/plugin/check-types.ts";
 import { type InternalPlugin, messageOf, text } from "../../core/plugin/mod.ts";
 
 export const osServiceCheckPlugin: InternalPlugin = {

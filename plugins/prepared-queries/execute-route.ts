@@ -1,47 +1,36 @@
 /** /v1/query/NAME/execute and /explain. Neither blocks, and both repeat their meta in the body. */
+
+import type { CacheMeta } from "../../core/api/cache.ts";
 import {
-  atoi,
-  type CacheMeta,
-  type CheckServiceNode,
-  type Consistency,
   type ExecuteRequest,
   type ExecuteResponse,
   executionCacheKey,
-  formatIp,
-  parseUnmappedIp,
-  preparedQueryToJson,
   type QueryExecutor,
-  type ReadMeta,
-  type ReadOptions,
-  rejected,
   requirePreparedQuery,
-} from "../../core/agent/internal.ts";
-import { inTurns, parseBool, parseSocketIp } from "../../core/plugin/mod.ts";
+} from "../../core/api/prepared-queries.ts";
+import type { Consistency, ReadMeta, ReadOptions } from "../../core/api/store.ts";
+import { preparedQueryToJson } from "../../core/catalog/model/prepared-query-fields.ts";
+import type { CheckServiceNode } from "../../core/catalog/model/records.ts";
+import { rejected } from "../../core/errors/errors.ts";
+import { formatIp, parseUnmappedIp } from "../../core/go/ip.ts";
 import {
-  type ApiContext,
-  addressTranslationFor,
-  cacheControlOf,
-  cacheHeaders,
-  checkJson,
-  concatInTurns,
-  effectiveConsistency,
-  type HttpReply,
-  type HttpRequest,
-  isPretty,
   type JsonTextParts,
   jsonArray,
-  jsonHeaders,
   jsonInInsertionOrder,
   jsonListFieldParts,
   jsonObjectPieces,
-  jsonReply,
   jsonString,
-  metaHeaders,
-  nodeJson,
-  nodeServiceJson,
-  type ReadParameters,
-  readParameters,
-} from "../http/internal.ts";
+} from "../../core/go/json-write.ts";
+import { atoi } from "../../core/go/numbers.ts";
+import { inTurns, parseBool, parseSocketIp } from "../../core/plugin/mod.ts";
+import { cacheControlOf, cacheHeaders } from "../http/cache.ts";
+import type { ApiContext } from "../http/context.ts";
+import { isPretty, type ReadParameters, readParameters } from "../http/query.ts";
+import { jsonHeaders, jsonReply } from "../http/reply.ts";
+import type { HttpReply, HttpRequest } from "../http/route.ts";
+import { addressTranslationFor } from "../http/routes/translate.ts";
+import { checkJson, nodeJson, nodeServiceJson } from "../http/shapes.ts";
+import { concatInTurns, effectiveConsistency, metaHeaders } from "../http/shared.ts";
 
 /** Every agent can decode a limit up to this one. */
 const limitMax = 2 ** 31 - 1;

@@ -5,9 +5,13 @@
  *
  *   routes.ts, DNS ──► on a server: executor.ts ◄── wire.ts ◄── client agents, other datacenters
  */
-import { authorizeRequest, type QueryExecutor, queryExecutors, rpcMethods } from "../../core/agent/internal.ts";
+import { authorizeRequest } from "../../core/api/admit.ts";
+import type { QueryExecutor } from "../../core/api/prepared-queries.ts";
 import type { InternalPlugin } from "../../core/plugin/mod.ts";
-import { apiContext, httpRoutes } from "../http/internal.ts";
+import { queryExecutors } from "../../core/plugin/plugin.ts";
+import { rpcMethods } from "../../core/plugin/server.ts";
+import { apiContext } from "../http/context.ts";
+import { httpRoutes } from "../http/route.ts";
 import { ServerExecutor } from "./executor.ts";
 import { queryRoutes } from "./routes.ts";
 import { executeCall, executionMethods } from "./wire.ts";

@@ -1,43 +1,19 @@
 /** /v1/query: prepared queries. execute-route.ts executes and explains them. */
-import {
-  applyPreparedQuery,
-  type PreparedQuery,
-  preparedQueryFromJson,
-  preparedQueryLookup,
-  preparedQueryToJson,
-  requirePreparedQuery,
-  unsupportedQueryTargetFields,
-} from "../../core/agent/internal.ts";
+import { applyPreparedQuery, preparedQueryLookup, requirePreparedQuery } from "../../core/api/prepared-queries.ts";
+import type { PreparedQuery } from "../../core/catalog/model/connect-records.ts";
+import { preparedQueryFromJson, preparedQueryToJson } from "../../core/catalog/model/prepared-query-fields.ts";
+import { unsupportedQueryTargetFields } from "../../core/config/definitions/unsupported-fields.ts";
+import { bool, type DecodedFields, map, safeInt, slice, string, struct, uint64 } from "../../core/go/json-decode.ts";
+import { jsonInInsertionOrder } from "../../core/go/json-write.ts";
 import { AgentError } from "../../core/plugin/mod.ts";
-import {
-  type ApiContext,
-  bool,
-  buildRenderedReply,
-  callerOf,
-  checkAllowedMethod,
-  type DecodedFields,
-  emptyReply,
-  errorMetaHeaders,
-  errorReply,
-  type HttpReply,
-  type HttpRequest,
-  isPretty,
-  jsonBody,
-  jsonInInsertionOrder,
-  jsonReply,
-  logError,
-  map,
-  parseWriteOptions,
-  type Route,
-  readBody,
-  readParameters,
-  safeInt,
-  serveShared,
-  slice,
-  string,
-  struct,
-  uint64,
-} from "../http/internal.ts";
+import { callerOf } from "../http/access.ts";
+import { readBody } from "../http/bodies.ts";
+import { type ApiContext, serveShared } from "../http/context.ts";
+import { logError } from "../http/log.ts";
+import { isPretty, parseWriteOptions, readParameters } from "../http/query.ts";
+import { checkAllowedMethod, emptyReply, errorReply, jsonBody, jsonReply } from "../http/reply.ts";
+import type { HttpReply, HttpRequest, Route } from "../http/route.ts";
+import { buildRenderedReply, errorMetaHeaders } from "../http/shared.ts";
 import { execute, explain, type PreparedQueryRouteContext, parseExecuteRequest } from "./execute-route.ts";
 
 const failover = struct("structs.QueryDatacenterOptions", {

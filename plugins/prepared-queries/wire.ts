@@ -1,26 +1,24 @@
 /** PreparedQuery.Execute, and ExecuteRemote, with which a server fails over. */
+
+import type { ExecuteRequest, ExecuteResponse } from "../../core/api/prepared-queries.ts";
+import type { ReadOptions } from "../../core/api/store.ts";
+import type { PreparedQuery } from "../../core/catalog/model/connect-records.ts";
+import type { CheckServiceNode } from "../../core/catalog/model/records.ts";
+import { Fields } from "../../core/codec/fields.ts";
+import { encodeListInSteps } from "../../core/codec/msgpack.ts";
+import type { ListCall } from "../../core/endpoints/dispatch/method.ts";
+import { decodeQuery, encodeQuery } from "../../core/endpoints/prepared-query.ts";
 import {
-  type CheckServiceNode,
-  decodeCheckServiceNode,
-  decodeQuery,
   decodeQueryMeta,
   decodeQueryOptions,
-  type ExecuteRequest,
-  type ExecuteResponse,
-  encodeCheckServiceNode,
-  encodeListInSteps,
-  encodeQuery,
   encodeQueryMeta,
-  Fields,
-  type ListCall,
-  type PreparedQuery,
-  type ReadOptions,
-  type RpcHandler,
-  type RpcMethod,
   requestDatacenter,
-  type Struct,
-} from "../../core/agent/internal.ts";
+} from "../../core/endpoints/wire/query-options.ts";
+import { decodeCheckServiceNode, encodeCheckServiceNode } from "../../core/endpoints/wire/records.ts";
+import type { Struct } from "../../core/endpoints/wire/values.ts";
 import { type AgentConfig, type Clock, inTurns } from "../../core/plugin/mod.ts";
+import type { RpcMethod } from "../../core/plugin/server.ts";
+import type { RpcHandler } from "../../core/rpc/server.ts";
 
 /** The agent that was asked first. "_agent" stands for its node. */
 export type QuerySource = Pick<AgentConfig, "nodeName" | "datacenter">;

@@ -1,16 +1,11 @@
 /** Names the records that a repair affects, for the audit log. */
-import {
-  type AuditTarget,
-  checkTarget,
-  localCheckTarget,
-  localServiceTarget,
-  maintenanceAction,
-  type Repair,
-  removedServiceTargets,
-  type ServerContext,
-  serviceTarget,
-} from "../../core/agent/internal.ts";
+
+import { checkTarget, serviceTarget } from "../../core/api/audit.ts";
+import { localCheckTarget, localServiceTarget, maintenanceAction, removedServiceTargets } from "../../core/api/local-audit.ts";
+import type { Repair } from "../../core/api/repair.ts";
 import type { AgentApi } from "../../core/plugin/mod.ts";
+import type { ServerContext } from "../../core/plugin/rpc.ts";
+import type { AuditTarget } from "../../core/types/audit.ts";
 
 export interface RepairAuditContext {
   readonly agent: AgentApi;

@@ -1,19 +1,16 @@
 /** The end of a repair's way: the agent that owns the service or the check. */
+
+import { truncateOutput } from "../../core/agent/checks/output.ts";
+import { catalogSyncTokenOf } from "../../core/api/local.ts";
 import {
-  aclActionOf,
-  caseInsensitiveKey,
-  catalogSyncTokenOf,
   confirmDeregistration,
-  goQuote,
-  httpRequestOf,
   permissionForLocalCheck,
   permissionForLocalNode,
   permissionForLocalService,
-  type Repair,
-  type RepairResult,
-  type Rpc,
-  truncateOutput,
-} from "../../core/agent/internal.ts";
+} from "../../core/api/local-access.ts";
+import { aclActionOf, httpRequestOf, type Repair, type RepairResult } from "../../core/api/repair.ts";
+import { caseInsensitiveKey } from "../../core/catalog/tables/table.ts";
+import { goQuote } from "../../core/go/text.ts";
 import {
   type AgentApi,
   type AgentConfig,
@@ -24,7 +21,8 @@ import {
   type Permission,
   unreachable,
 } from "../../core/plugin/mod.ts";
-import { isEndpointBlocked, isWriteAllowedFrom } from "../http/internal.ts";
+import type { Rpc } from "../../core/plugin/rpc.ts";
+import { isEndpointBlocked, isWriteAllowedFrom } from "../http/access.ts";
 
 export interface RepairContext {
   readonly agent: AgentApi;

@@ -1,28 +1,14 @@
 /** /v1/agent/on/NODE/: some requests of /v1/agent/, carried out by the agent NODE. */
-import {
-  httpRequestOf,
-  memberCallHandlers,
-  parseUnmappedIp,
-  type Repair,
-  repairApi,
-  repairKinds,
-  rpcMethods,
-} from "../../core/agent/internal.ts";
+import { httpRequestOf, type Repair, repairKinds } from "../../core/api/repair.ts";
+import { parseUnmappedIp } from "../../core/go/ip.ts";
 import { type InternalPlugin, inNetworks } from "../../core/plugin/mod.ts";
-import {
-  checkRunsJson,
-  endpointBlockedReply,
-  HttpError,
-  type HttpReply,
-  type HttpRequest,
-  httpRoutes,
-  isEndpointBlocked,
-  isPretty,
-  jsonReply,
-  parseEnableParameter,
-  parseWriteOptions,
-  refuseNamespace,
-} from "../http/internal.ts";
+import { repairApi } from "../../core/plugin/plugin.ts";
+import { memberCallHandlers, rpcMethods } from "../../core/plugin/server.ts";
+import { isEndpointBlocked } from "../http/access.ts";
+import { isPretty, parseEnableParameter, parseWriteOptions, refuseNamespace } from "../http/query.ts";
+import { endpointBlockedReply, HttpError, jsonReply } from "../http/reply.ts";
+import { type HttpReply, type HttpRequest, httpRoutes } from "../http/route.ts";
+import { checkRunsJson } from "../http/routes/since.ts";
 import { type RepairAuditContext, repairTargets } from "./audit.ts";
 import { RepairDispatcher } from "./repair.ts";
 import { redeemProofMethod, repairMethod } from "./wire.ts";

@@ -5,16 +5,14 @@
  * can be redeemed once, and ends with the call that carries it. So it is of no further use to the
  * owner, or to anybody who overhears it. The number of calls bounds the number of proofs.
  */
-import {
-  type AclApi,
-  type Authorizer,
-  aclActionOf,
-  type Caller,
-  type NodeId,
-  permissionDeniedError,
-  type Repair,
-} from "../../core/agent/internal.ts";
+
+import type { Caller } from "../../core/acl/acl.ts";
+import type { Authorizer } from "../../core/acl/authorizer.ts";
+import { permissionDeniedError } from "../../core/acl/denial.ts";
+import type { AclApi } from "../../core/api/acl.ts";
+import { aclActionOf, type Repair } from "../../core/api/repair.ts";
 import { type AgentError, type Crypto, deepEqual, hasErrorCode, type Permission, uuid } from "../../core/plugin/mod.ts";
+import type { NodeId } from "../../core/types/ids.ts";
 
 /** Stands in for the caller's token on the way from a server to the owner. */
 export interface AuthorizationProof {

@@ -14,22 +14,17 @@
  *   proofs.ts  how a server authorises a repair      owner.ts   whether the owner obeys, and what it does
  *   wire.ts    the requests and replies
  */
-import {
-  type CallOutcome,
-  callBytesMax,
-  caseInsensitiveKey,
-  decode,
-  encode,
-  Fields,
-  goQuote,
-  type Member,
-  type Repair,
-  type RepairApi,
-  type RepairResult,
-  type ServerContext,
-  type WriteOptions,
-} from "../../core/agent/internal.ts";
+
+import type { Member } from "../../core/api/cluster.ts";
+import type { Repair, RepairApi, RepairResult } from "../../core/api/repair.ts";
+import type { WriteOptions } from "../../core/api/store.ts";
+import { caseInsensitiveKey } from "../../core/catalog/tables/table.ts";
+import { Fields } from "../../core/codec/fields.ts";
+import { decode, encode } from "../../core/codec/msgpack.ts";
+import { goQuote } from "../../core/go/text.ts";
 import { AgentError, type Bytes, type Crypto, type ErrorCode, hasErrorCode, type Millis } from "../../core/plugin/mod.ts";
+import type { ServerContext } from "../../core/plugin/rpc.ts";
+import { type CallOutcome, callBytesMax } from "../../core/serf/calls.ts";
 import { type RepairContext, runForwardedRepair, runLocalRepair } from "./owner.ts";
 import { type AuthorizationProof, AuthorizationProofIssuer, type RedeemProofRequest } from "./proofs.ts";
 import {

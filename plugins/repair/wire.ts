@@ -3,21 +3,15 @@
  * datacenter. The same request and reply then travel between that server and the owner, with a
  * proof in place of the token. With Repair.Redeem, the owner asks what the proof allows.
  */
-import {
-  type Call,
-  type CheckRunReport,
-  Fields,
-  Float,
-  Malformed,
-  type Repair,
-  type RepairResult,
-  type RpcMethod,
-  repairKinds,
-  type Struct,
-  type Value,
-  writeCall,
-} from "../../core/agent/internal.ts";
+
+import type { CheckRunReport } from "../../core/api/local.ts";
+import { type Repair, type RepairResult, repairKinds } from "../../core/api/repair.ts";
+import { Fields } from "../../core/codec/fields.ts";
+import { Float, Malformed, type Value } from "../../core/codec/msgpack.ts";
+import { type Call, writeCall } from "../../core/endpoints/dispatch/method.ts";
+import type { Struct } from "../../core/endpoints/wire/values.ts";
 import { AgentError, type ErrorCode, messageOf } from "../../core/plugin/mod.ts";
+import type { RpcMethod } from "../../core/plugin/server.ts";
 import { type RepairAuditContext, repairTargets } from "./audit.ts";
 import type { AuthorizationProof, RedeemProofRequest } from "./proofs.ts";
 

@@ -3,7 +3,8 @@
  * may be cached forever. Every other path gets the HTML document.
  */
 import { type Bytes, fromBase64, utf8 } from "../../core/values/bytes.ts";
-import { acceptsGzip, type HttpReply } from "../http/internal.ts";
+import { acceptsGzip } from "../http/gzip.ts";
+import type { HttpReply } from "../http/route.ts";
 import { type Bundle, bundle } from "./bundle.ts";
 import type { PageConfig } from "./facts.ts";
 import { fileReply, type PageRequest, plainErrorReply } from "./replies.ts";

@@ -17,7 +17,7 @@ import { AgentError, messageOf } from "../../core/errors/errors.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import { type InProcessHttpApi, inProcessHttpApiPoint } from "../http/internal.ts";
+import { type InProcessHttpApi, inProcessHttpApiPoint } from "../http/route.ts";
 import { parseWatchDefinition, type WatchDefinition } from "./definition.ts";
 import { RunningWatch } from "./running-watch.ts";
 

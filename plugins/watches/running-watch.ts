@@ -8,7 +8,7 @@ import { CancelSource } from "../../core/time/cancel-source.ts";
 import { emptyBytes } from "../../core/values/bytes.ts";
 import { watchFailing, watchHandlerFailed } from "../../core/warnings/features.ts";
 import type { WarningSink } from "../../core/warnings/warnings.ts";
-import type { InProcessHttpApi } from "../http/internal.ts";
+import type { InProcessHttpApi } from "../http/route.ts";
 import type { WatchDefinition } from "./definition.ts";
 import { type HandlerDependencies, runHandler } from "./handlers.ts";
 import { type WatchResponse, watchUpdates } from "./watch.ts";

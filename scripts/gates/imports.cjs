@@ -1,9 +1,10 @@
 // Rules for dependency-cruiser about the direction of imports (see ARCHITECTURE.md).
 const rule = (name, from, to) => ({ name, severity: "error", from, to });
 
-const { layers, optional, publicOnly, stableOnly } = require("./layers.cjs");
+const { builtInFeatures, layers, optional, publicOnly, stableOnly } = require("./layers.cjs");
 
 const inOptional = `^plugins/(${optional.join("|")})/`;
+const inBuiltInFeature = `^plugins/(${builtInFeatures.join("|")})/`;
 const inStableOnly = `^plugins/(${stableOnly.join("|")})/`;
 const pluginEntries = "^core/plugin/mod[.]ts$|^(core/agent|plugins/http)/extension[.]ts$";
 const libraries = "^(?!core/|plugins/|adapters/)";
@@ -85,16 +86,16 @@ module.exports = {
     ),
     rule(
       "plugins meet at extensions",
-      { path: "^plugins/([^/]+)/" },
-      { path: "^plugins/(?!$1/)(?!.*/(?:extension|internal)\\.ts$)" },
+      { path: "^plugins/([^/]+)/", pathNot: inBuiltInFeature },
+      { path: "^plugins/(?!$1/)(?!.*/extension\\.ts$)" },
     ),
     rule(
       "plugins see no internals",
-      { path: "^plugins/" },
+      { path: "^plugins/", pathNot: inBuiltInFeature },
       {
         path: "^core/",
         pathNot:
-          "^core/(agent/extension[.]ts|agent/internal[.]ts|acl|api|plugin|catalog|config|connect|schema|go|hcl|codec|dns|ports|types|errors|values|limits|warnings|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
+          "^core/(agent/extension[.]ts|acl|api|plugin|catalog|config|connect|schema|go|hcl|codec|dns|ports|types|errors|values|limits|warnings|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
       },
     ),
     rule(
@@ -107,11 +108,7 @@ module.exports = {
       { path: ofProviders },
       { pathNot: `${ofProviders}|${pluginEntries}|${libraries}` },
     ),
-    rule(
-      "optional plugins reach internals only through internal.ts",
-      { path: inOptional },
-      { pathNot: `^plugins/$1/|${pluginEntries}|^(core/agent|plugins/http)/internal[.]ts$|${libraries}` },
-    ),
+    rule("built-in features import no plugin but http", { path: inBuiltInFeature }, { path: "^plugins/(?!$1/|http/)" }),
     rule(
       "only the presets import an optional plugin",
       { pathNot: `${inOptional}|${inStableOnly}|^adapters/compose/(presets|features)[.]ts$` },

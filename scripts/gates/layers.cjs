@@ -4,7 +4,7 @@
 // subfolders, a single file, or a plugin with all its subfolders. It may import only from itself
 // and from earlier rows, so there are no cycles between parts. A new folder needs an entry here.
 
-/** Parts of the server that can be deleted. They may import the two files internal.ts. */
+/** Parts of the server that can be deleted. They may import core and plugins/http. */
 const builtInFeatures = [
   "acl",
   "connect",
@@ -93,4 +93,4 @@ const layers = {
   ],
 };
 
-module.exports = { layers, optional, publicOnly, stableOnly };
+module.exports = { builtInFeatures, layers, optional, publicOnly, stableOnly };

@@ -13,32 +13,26 @@
  *   permission-queries.ts   authorize, explain and suggest
  *   legacy.ts               tokens with rules of their own, as before Consul 1.4
  */
-import {
-  type AclApi,
-  type AclCommand,
-  type AclRecordByTable,
-  type AclTable,
-  anonymousToken,
-  type BlockingOptions,
-  bootstrapResetMessage,
-  type Caller,
-  type Consistency,
-  datacenterStoresTokens,
-  effectiveWait,
-  isPrimaryDatacenter,
-  isUnknownTokenError,
-  type NodeId,
-  rejected,
-  type ServerContext,
-  type TaggedAclRecord,
-  type TokenRecord,
-  type TokenWithRolesAndPolicies,
-  tokenForRemote,
-  topics,
-  type UnindexedAclRecord,
-  unknownTokenError,
-  validateUuid,
-} from "../../../core/agent/internal.ts";
+
+import { anonymousToken, type Caller } from "../../../core/acl/acl.ts";
+import { isUnknownTokenError, unknownTokenError } from "../../../core/acl/denial.ts";
+import type { AclApi } from "../../../core/api/acl.ts";
+import { tokenForRemote } from "../../../core/api/remote-datacenter.ts";
+import { type BlockingOptions, type Consistency, effectiveWait } from "../../../core/api/store.ts";
+import { bootstrapResetMessage } from "../../../core/catalog/apply/acl.ts";
+import type {
+  AclCommand,
+  AclRecordByTable,
+  AclTable,
+  TaggedAclRecord,
+  TokenRecord,
+  TokenWithRolesAndPolicies,
+  UnindexedAclRecord,
+} from "../../../core/catalog/model/acl-records.ts";
+import { validateUuid } from "../../../core/catalog/model/uuid.ts";
+import { topics } from "../../../core/catalog/tables/watch.ts";
+import { datacenterStoresTokens, isPrimaryDatacenter } from "../../../core/config/acl.ts";
+import { rejected } from "../../../core/errors/errors.ts";
 import {
   type AgentConfig,
   AgentError,
@@ -53,6 +47,8 @@ import {
   text,
   unreachable,
 } from "../../../core/plugin/mod.ts";
+import type { ServerContext } from "../../../core/plugin/rpc.ts";
+import type { NodeId } from "../../../core/types/ids.ts";
 import { aclTarget } from "../audit.ts";
 import type { Authenticator } from "../login/login.ts";
 import { builtInPolicies, findBySecret, findRecord, newManagementToken } from "../records.ts";

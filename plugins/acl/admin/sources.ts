@@ -1,12 +1,10 @@
 /** Checks the links and identities of a token or a role. Throws `rejected` with Consul's texts. */
-import {
-  goQuote,
-  type PolicyOrRoleLink,
-  type RuleSources,
-  rejected,
-  templates,
-  validateLookupId,
-} from "../../../core/agent/internal.ts";
+
+import { templates } from "../../../core/acl/templates.ts";
+import type { PolicyOrRoleLink, RuleSources } from "../../../core/catalog/model/acl-records.ts";
+import { validateLookupId } from "../../../core/catalog/model/uuid.ts";
+import { rejected } from "../../../core/errors/errors.ts";
+import { goQuote } from "../../../core/go/text.ts";
 import { type AclRecordDependencies, findByName, findRecord } from "../records.ts";
 
 /** For each kind of link or identity. All rules of a token are compiled in one turn. */

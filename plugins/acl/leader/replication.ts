@@ -8,29 +8,26 @@
  * The order keeps every link alive, because a dead link to a policy that denies would widen the
  * permissions of a token. Local tokens are never touched.
  */
+
+import { anonymousToken } from "../../../core/acl/acl.ts";
+import { hashSecret, hiddenSecret } from "../../../core/acl/secrets.ts";
 import {
-  type AclCommand,
-  type AclRecordByTable,
-  aclBatchReadCall,
-  anonymousToken,
-  type Call,
-  hashSecret,
-  hiddenSecret,
-  isPrimaryDatacenter,
-  type LogIndex,
   type PrimaryReadOptions,
-  type ReadOptions,
   type ReplicationRound,
   SecondaryReplicator,
   type SecondaryReplicatorOptions,
-  type ServerContext,
-  type TaggedAclRecord,
-  type TokenRecord,
-  Turns,
   waitForPrimaryChange,
   writeReplicatedRecords,
-} from "../../../core/agent/internal.ts";
+} from "../../../core/agent/leader/replication.ts";
+import type { ReadOptions } from "../../../core/api/store.ts";
+import type { AclCommand, AclRecordByTable, TaggedAclRecord, TokenRecord } from "../../../core/catalog/model/acl-records.ts";
+import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
+import { aclBatchReadCall } from "../../../core/endpoints/acl-reads.ts";
+import type { Call } from "../../../core/endpoints/dispatch/method.ts";
+import { Turns } from "../../../core/limits/turns.ts";
 import { AgentError, type StoreApi } from "../../../core/plugin/mod.ts";
+import type { ServerContext } from "../../../core/plugin/rpc.ts";
+import type { LogIndex } from "../../../core/types/ids.ts";
 import { type AclRecordDependencies, findByName, findRecord } from "../records.ts";
 import type { AclReplicationStatus } from "../requests.ts";
 

@@ -2,17 +2,11 @@
  * Binding rules: a selector chooses bearers by their facts, and a name says what they get. A rule
  * is compiled against the same fields when it is written and when it is used.
  */
-import {
-  compileFilter,
-  filterBudget,
-  filterErrorPrefix,
-  filterInSteps,
-  goQuote,
-  type PolicyOrRoleLink,
-  type Predicate,
-  type RuleSources,
-  type UnindexedAclRecord,
-} from "../../../core/agent/internal.ts";
+import { compileFilter, filterErrorPrefix, type Predicate } from "../../../core/catalog/filter/filter.ts";
+import type { PolicyOrRoleLink, RuleSources, UnindexedAclRecord } from "../../../core/catalog/model/acl-records.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import { filterBudget } from "../../../core/limits/step-budget.ts";
+import { filterInSteps } from "../../../core/limits/steps.ts";
 import { AgentError, messageOf, type Steps } from "../../../core/plugin/mod.ts";
 import { isIdentityName, validateTemplatedPolicy } from "../admin/sources.ts";
 import { namePatterns } from "../records.ts";

@@ -1,6 +1,8 @@
 /** Checks the claims of a JWT whose signature is good, and turns them into facts. */
-import { list, map, type RecordShape, struct, text } from "../../../core/agent/internal.ts";
+
 import { type EpochMillis, isObject, type Json, type JsonObject, type Millis, type StringMap } from "../../../core/plugin/mod.ts";
+import { list, map, struct, text } from "../../../core/schema/schema.ts";
+import type { RecordShape } from "../../../core/schema/table.ts";
 import { type IdentityAttributes, throwRejected } from "./validator.ts";
 
 export interface ExpectedClaims {

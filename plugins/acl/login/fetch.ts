@@ -1,5 +1,8 @@
 /** Asks the system behind an auth method for JSON. */
-import { goQuote, jsonBodyLimits, parseJson } from "../../../core/agent/internal.ts";
+
+import { parseJson } from "../../../core/go/json.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import { jsonBodyLimits } from "../../../core/limits/work-limits.ts";
 import { type Bytes, isObject, type JsonObject, type Millis, text, utf8 } from "../../../core/plugin/mod.ts";
 import { type LoginRuntime, throwRejected } from "./validator.ts";
 

@@ -1,5 +1,5 @@
 /** Auth methods of the type "jwt": the bearer is a JSON Web Token that a known key has signed. */
-import { goQuote } from "../../../core/agent/internal.ts";
+import { goQuote } from "../../../core/go/text.ts";
 import type { JsonObject, Millis, StringMap } from "../../../core/plugin/mod.ts";
 import { checkClaims, claimSelectorFields, type ExpectedClaims, mapClaims } from "./claims.ts";
 import { tryParseJsonObject } from "./fetch.ts";

@@ -1,5 +1,5 @@
 /** The keys that an issuer of JWTs publishes (RFC 7517), and replaces from time to time. */
-import { goQuote } from "../../../core/agent/internal.ts";
+import { goQuote } from "../../../core/go/text.ts";
 import { isObject, type JsonObject, type Millis } from "../../../core/plugin/mod.ts";
 import { fetchJson } from "./fetch.ts";
 import { type LoginRuntime, throwRejected, withErrorPrefix } from "./validator.ts";

@@ -1,6 +1,7 @@
 /** Auth methods of the type "kubernetes": the API server vouches for a service account. */
-import { struct, text } from "../../../core/agent/internal.ts";
+
 import type { JsonObject } from "../../../core/plugin/mod.ts";
+import { struct, text } from "../../../core/schema/schema.ts";
 import { valueAt } from "./claims.ts";
 import { fetchJson } from "./fetch.ts";
 import { AuthMethodConfig } from "./settings.ts";

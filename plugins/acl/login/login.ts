@@ -11,13 +11,14 @@
  * - The auth method alone chooses keys and addresses. A bearer's own hints are ignored.
  * - No setting names a file, and no error shows a bearer or the body of an answer.
  */
+
+import type { UnindexedAclRecord } from "../../../core/catalog/model/acl-records.ts";
+import { RefusalLog } from "../../../core/limits/refusal-log.ts";
 import {
-  RefusalLog,
   type UnauthenticatedCaller,
   UnauthenticatedQueues,
-  type UnindexedAclRecord,
   unauthenticatedCpuShare,
-} from "../../../core/agent/internal.ts";
+} from "../../../core/limits/unauthenticated.ts";
 import { AgentError, inTurns, type JsonObject, type Millis, type Runtime } from "../../../core/plugin/mod.ts";
 import { applyBindingRules, type BindingRule, type BindingRuleWithId, type Bindings, checkRule } from "./binding.ts";
 import { jwtValidator } from "./jwt.ts";

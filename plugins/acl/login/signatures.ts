@@ -2,7 +2,7 @@
 import { createLocalJWKSet } from "jose/jwks/local";
 import { compactVerify } from "jose/jws/compact/verify";
 import { importSPKI, importX509 } from "jose/key/import";
-import { findBlock } from "../../../core/agent/internal.ts";
+import { findBlock } from "../../../core/codec/pem.ts";
 import type { Bytes, JsonObject } from "../../../core/plugin/mod.ts";
 
 /** "none" and the HMACs are missing on purpose: with them, a public key would be enough to sign. */

@@ -1,6 +1,8 @@
 /** The part of a login that depends on the type of the auth method. */
-import type { RecordShape, UnauthenticatedCaller } from "../../../core/agent/internal.ts";
+
+import type { UnauthenticatedCaller } from "../../../core/limits/unauthenticated.ts";
 import { AgentError, type Runtime } from "../../../core/plugin/mod.ts";
+import type { RecordShape } from "../../../core/schema/table.ts";
 
 export type LoginRuntime = Pick<Runtime, "clock" | "httpClient">;
 

@@ -1,17 +1,15 @@
 /** The way of a request to the administration of ACLs, and of its result back. */
 
-import { type BlockingOptions, effectiveWait, type LogIndex, type Rpc } from "../../../core/agent/internal.ts";
+import { type BlockingOptions, effectiveWait } from "../../../core/api/store.ts";
+import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";
 import type { Json } from "../../../core/plugin/mod.ts";
-import {
-  type ApiContext,
-  type HttpReply,
-  type HttpRequest,
-  isPretty,
-  jsonInInsertionOrder,
-  jsonReply,
-  metaHeaders,
-  parseWriteOptions,
-} from "../../http/internal.ts";
+import type { Rpc } from "../../../core/plugin/rpc.ts";
+import type { LogIndex } from "../../../core/types/ids.ts";
+import type { ApiContext } from "../../http/context.ts";
+import { isPretty, parseWriteOptions } from "../../http/query.ts";
+import { jsonReply } from "../../http/reply.ts";
+import type { HttpReply, HttpRequest } from "../../http/route.ts";
+import { metaHeaders } from "../../http/shared.ts";
 import { auditAclRequest } from "../audit.ts";
 import type { AclAdminApi, AclRequest } from "../requests.ts";
 

@@ -1,26 +1,15 @@
 /**
  * Questions about a token's permissions: Consul's authorize, and our own explain and suggest.
  */
-import { aclResources, parseLiteralJsonBody } from "../../../core/agent/internal.ts";
+import { aclResources } from "../../../core/acl/authorizer.ts";
+import { parseLiteralJsonBody } from "../../../core/go/json.ts";
+import { decodeAs, slice, string, struct } from "../../../core/go/json-decode.ts";
 import { hasErrorCode, messageOf } from "../../../core/plugin/mod.ts";
-import {
-  asString,
-  asStructList,
-  callerOf,
-  decodeAs,
-  decodeOrBadRequest,
-  HttpError,
-  type HttpRequest,
-  isPretty,
-  jsonBodyBytesMax,
-  jsonReply,
-  type Method,
-  type Route,
-  readDatacenter,
-  slice,
-  string,
-  struct,
-} from "../../http/internal.ts";
+import { callerOf } from "../../http/access.ts";
+import { asString, asStructList, decodeOrBadRequest, jsonBodyBytesMax } from "../../http/bodies.ts";
+import { isPretty, readDatacenter } from "../../http/query.ts";
+import { HttpError, jsonReply } from "../../http/reply.ts";
+import type { HttpRequest, Method, Route } from "../../http/route.ts";
 import { permissionOf, permissionsOf, unknownAccessorMessage } from "../authorization.ts";
 import type { PermissionQuery } from "../requests.ts";
 import { performAclRequest, type RouteContext } from "./calls.ts";

@@ -1,40 +1,29 @@
 /** The records of ACLs in the JSON of requests and replies. */
-import {
-  type AclRecordByTable,
-  type AclTable,
-  encodeAclStruct,
-  formatDuration,
-  goQuote,
-  JsonError,
-  parseLiteralJsonBody,
-  type StructReader,
-  type StructWriter,
-} from "../../../core/agent/internal.ts";
-import { type Bytes, type EpochMillis, type Json, type JsonObject, parseDuration } from "../../../core/plugin/mod.ts";
+
+import { encodeAclStruct, type StructReader, type StructWriter } from "../../../core/acl/structs.ts";
+import type { AclRecordByTable, AclTable } from "../../../core/catalog/model/acl-records.ts";
+import { formatDuration } from "../../../core/go/duration.ts";
+import { JsonError, parseLiteralJsonBody } from "../../../core/go/json.ts";
 import {
   any,
-  asBoolean,
-  asNumber,
-  asString,
-  asStrings,
-  asStruct,
-  asStructList,
   bool,
   customUnmarshaler,
   type Decoded,
   decodeAs,
   type GoFields,
   type GoType,
-  HttpError,
-  jsonWithSortedKeys,
   map,
   slice,
   string,
   struct,
-  timeJson,
   uint64,
-  zeroTime,
-} from "../../http/internal.ts";
+} from "../../../core/go/json-decode.ts";
+import { jsonWithSortedKeys } from "../../../core/go/json-write.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import { type Bytes, type EpochMillis, type Json, type JsonObject, parseDuration } from "../../../core/plugin/mod.ts";
+import { asBoolean, asNumber, asString, asStrings, asStruct, asStructList } from "../../http/bodies.ts";
+import { HttpError } from "../../http/reply.ts";
+import { timeJson, zeroTime } from "../../http/times.ts";
 
 export function recordJson<Table extends AclTable>(table: Table, record: AclRecordByTable[Table]): JsonObject {
   const written = encodeAclStruct(table, record, jsonWriter);

@@ -1,20 +1,16 @@
 /** The ACL API from before Consul 1.4. routes.ts has its routes, and loads this on demand. */
-import { type LogIndex, translateRules, unknownTokenError, visitAll } from "../../../core/agent/internal.ts";
+
+import { unknownTokenError } from "../../../core/acl/denial.ts";
+import { translateRules } from "../../../core/acl/translate.ts";
+import { string, struct, uint64 } from "../../../core/go/json-decode.ts";
+import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";
+import { visitAll } from "../../../core/limits/steps.ts";
 import { inTurns, messageOf, text, utf8 } from "../../../core/plugin/mod.ts";
-import {
-  HttpError,
-  type HttpReply,
-  type HttpRequest,
-  isPretty,
-  jsonBodyBytesMax,
-  jsonInInsertionOrder,
-  jsonReply,
-  readParameters,
-  string,
-  struct,
-  textReply,
-  uint64,
-} from "../../http/internal.ts";
+import type { LogIndex } from "../../../core/types/ids.ts";
+import { jsonBodyBytesMax } from "../../http/bodies.ts";
+import { isPretty, readParameters } from "../../http/query.ts";
+import { HttpError, jsonReply, textReply } from "../../http/reply.ts";
+import type { HttpReply, HttpRequest } from "../../http/route.ts";
 import { decodeLegacyDraft, encodeLegacyToken, type LegacyDraft, toLegacyTokens } from "../legacy.ts";
 import type { AclResultsByRequestKind } from "../requests.ts";
 import { aclJsonReply, blockingOptionsField, headersAtIndex, performAclRequest, type RouteContext } from "./calls.ts";

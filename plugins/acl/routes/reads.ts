@@ -1,32 +1,23 @@
 /** Reads the records of ACLs: one, a list, or a token with all that it links to. */
+
+import { readCacheKey } from "../../../core/api/read-key.ts";
 import {
   type AclListQueryKind,
   type AclRecordByTable,
   type AclRecordQueryKind,
   type AclTable,
   aclRecordQuery,
-  datacenterStoresTokens,
-  type QueryOf,
-  readCacheKey,
-  requireAtMostOneTokenFilter,
   type TokenRecord,
-} from "../../../core/agent/internal.ts";
-import {
-  type ApiContext,
-  buildRenderedReply,
-  type HttpReply,
-  type HttpRequest,
-  isPretty,
-  jsonBody,
-  jsonInInsertionOrder,
-  jsonReply,
-  metaHeaders,
-  nonBlockingOptions,
-  type ReadParameters,
-  readParameters,
-  serveShared,
-  textReply,
-} from "../../http/internal.ts";
+} from "../../../core/catalog/model/acl-records.ts";
+import type { QueryOf } from "../../../core/catalog/model/queries.ts";
+import { datacenterStoresTokens } from "../../../core/config/acl.ts";
+import { requireAtMostOneTokenFilter } from "../../../core/endpoints/acl-reads.ts";
+import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";
+import { type ApiContext, nonBlockingOptions, serveShared } from "../../http/context.ts";
+import { isPretty, type ReadParameters, readParameters } from "../../http/query.ts";
+import { jsonBody, jsonReply, textReply } from "../../http/reply.ts";
+import type { HttpReply, HttpRequest } from "../../http/route.ts";
+import { buildRenderedReply, metaHeaders } from "../../http/shared.ts";
 import { expandToken, expansionCall } from "../expansion.ts";
 import type { RouteContext } from "./calls.ts";
 import { listItemJson, recordJson } from "./json.ts";

@@ -1,18 +1,14 @@
 /** /v1/acl/: tokens, policies, roles, auth methods and binding rules; bootstrap and logins. */
-import { type AclRecordInput, type AclTable, decodeAclRecordInput, unknownTokenError } from "../../../core/agent/internal.ts";
+
+import { unknownTokenError } from "../../../core/acl/denial.ts";
+import { type AclRecordInput, decodeAclRecordInput } from "../../../core/acl/structs.ts";
+import type { AclTable } from "../../../core/catalog/model/acl-records.ts";
 import { AgentError, type StringMap } from "../../../core/plugin/mod.ts";
-import {
-  HttpError,
-  type HttpReply,
-  type HttpRequest,
-  jsonBodyBytesMax,
-  type Method,
-  type Route,
-  readParameters,
-  refuseNamespace,
-  textReply,
-  timeJson,
-} from "../../http/internal.ts";
+import { jsonBodyBytesMax } from "../../http/bodies.ts";
+import { readParameters, refuseNamespace } from "../../http/query.ts";
+import { HttpError, textReply } from "../../http/reply.ts";
+import type { HttpReply, HttpRequest, Method, Route } from "../../http/route.ts";
+import { timeJson } from "../../http/times.ts";
 import { encodeReplicationStatus } from "../requests.ts";
 import { aclJsonReply, blockingOptionsField, headersAtIndex, performAclRequest, type RouteContext } from "./calls.ts";
 import { aclExplainRoutes } from "./explain.ts";

@@ -1,18 +1,11 @@
 /** /v1/acl/templated-policies and /v1/acl/templated-policy/, which Consul has since 1.17. */
-import { type Template, templates } from "../../../core/agent/internal.ts";
-import {
-  type ApiContext,
-  asString,
-  HttpError,
-  type HttpRequest,
-  isPretty,
-  jsonReply,
-  type Method,
-  type Route,
-  readBody,
-  string,
-  struct,
-} from "../../http/internal.ts";
+import { type Template, templates } from "../../../core/acl/templates.ts";
+import { string, struct } from "../../../core/go/json-decode.ts";
+import { asString, readBody } from "../../http/bodies.ts";
+import type { ApiContext } from "../../http/context.ts";
+import { isPretty } from "../../http/query.ts";
+import { HttpError, jsonReply } from "../../http/reply.ts";
+import type { HttpRequest, Method, Route } from "../../http/route.ts";
 import { validateTemplatedPolicy } from "../admin/sources.ts";
 import { rulesText } from "../explain.ts";
 

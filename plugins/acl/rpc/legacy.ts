@@ -1,18 +1,12 @@
 /** The methods of ACL behind the API from before Consul 1.4. */
-import {
-  type Call,
-  decodeQueryOptions,
-  decodeRaftIndex,
-  encodeListInSteps,
-  Fields,
-  type NamedHandler,
-  readCall,
-  rejected,
-  rejectingHandler,
-  structsField,
-  type Value,
-  writeCall,
-} from "../../../core/agent/internal.ts";
+
+import { Fields } from "../../../core/codec/fields.ts";
+import { encodeListInSteps, type Value } from "../../../core/codec/msgpack.ts";
+import { type Call, type NamedHandler, readCall, rejectingHandler, writeCall } from "../../../core/endpoints/dispatch/method.ts";
+import { decodeQueryOptions } from "../../../core/endpoints/wire/query-options.ts";
+import { decodeRaftIndex } from "../../../core/endpoints/wire/records.ts";
+import { structsField } from "../../../core/endpoints/wire/values.ts";
+import { rejected } from "../../../core/errors/errors.ts";
 import { type Clock, inTurns } from "../../../core/plugin/mod.ts";
 import { decodeLegacyDraft, encodeLegacyToken, toLegacyTokens } from "../legacy.ts";
 import type { AclAdminApi, AclResultsByRequestKind, LegacyRequest } from "../requests.ts";

@@ -1,7 +1,11 @@
 /**
  * Questions about a token's permissions. ACL.Authorize is Consul's; the others are ours.
  */
-import { type Call, denialsPerTokenMax, Fields, type NamedHandler, readCall, type Value } from "../../../core/agent/internal.ts";
+
+import { denialsPerTokenMax } from "../../../core/acl/denials.ts";
+import { Fields } from "../../../core/codec/fields.ts";
+import type { Value } from "../../../core/codec/msgpack.ts";
+import { type Call, type NamedHandler, readCall } from "../../../core/endpoints/dispatch/method.ts";
 import { type Permission, unreachable } from "../../../core/plugin/mod.ts";
 import {
   type AclDecisionExplanation,

@@ -1,30 +1,21 @@
 /** Answers the methods of ACL that read records: with "acl:read", or with the secret of a token. */
-import {
-  type AclListQueryKind,
-  type AclRecordByTable,
-  aclReadMethods,
-  type BatchReadableAclTable,
-  datacenterStoresTokens,
-  decodeQueryOptions,
-  encodeAclRecord,
-  encodeListInSteps,
-  encodeQueryMeta,
-  Fields,
-  type HandlerContext,
-  hiddenSecret,
-  type LogIndex,
-  type NamedHandler,
-  permissionDeniedError,
-  type RpcHandler,
-  readHandler,
-  readHandlers,
-  rejected,
-  requestDatacenter,
-  rpcNamesByAclTable,
-  type Struct,
-  unknownTokenError,
-} from "../../../core/agent/internal.ts";
+
+import { permissionDeniedError, unknownTokenError } from "../../../core/acl/denial.ts";
+import { hiddenSecret } from "../../../core/acl/secrets.ts";
+import type { AclListQueryKind, AclRecordByTable } from "../../../core/catalog/model/acl-records.ts";
+import { Fields } from "../../../core/codec/fields.ts";
+import { encodeListInSteps } from "../../../core/codec/msgpack.ts";
+import { datacenterStoresTokens } from "../../../core/config/acl.ts";
+import { aclReadMethods, type BatchReadableAclTable } from "../../../core/endpoints/acl-reads.ts";
+import type { HandlerContext, NamedHandler } from "../../../core/endpoints/dispatch/method.ts";
+import { readHandler, readHandlers } from "../../../core/endpoints/dispatch/read-method.ts";
+import { encodeAclRecord, rpcNamesByAclTable } from "../../../core/endpoints/wire/acl.ts";
+import { decodeQueryOptions, encodeQueryMeta, requestDatacenter } from "../../../core/endpoints/wire/query-options.ts";
+import type { Struct } from "../../../core/endpoints/wire/values.ts";
+import { rejected } from "../../../core/errors/errors.ts";
 import { type Clock, inTurns, utf8 } from "../../../core/plugin/mod.ts";
+import type { RpcHandler } from "../../../core/rpc/server.ts";
+import type { LogIndex } from "../../../core/types/ids.ts";
 import { encodeExpansion, expandToken } from "../expansion.ts";
 import type { AclAdminApi, TokenGrantsResolver } from "../requests.ts";
 

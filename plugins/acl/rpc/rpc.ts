@@ -1,29 +1,28 @@
 /** The methods of ACL on the server port: the call for each request, and its handler. */
 
+import { aclTableNames } from "../../../core/catalog/tables/acl-tables.ts";
+import { Fields } from "../../../core/codec/fields.ts";
+import type { Encodable, Value } from "../../../core/codec/msgpack.ts";
+import { ownTokenCall } from "../../../core/endpoints/acl-resolve.ts";
 import {
-  aclTableNames,
   type Call,
-  decodeAclRecord,
-  decodeDraft,
-  decodeQueryOptions,
-  type Encodable,
-  encodeAclRecord,
-  encodeDraft,
-  encodeMap,
-  encodeTime,
-  Fields,
   type HandlerContext,
   type NamedHandler,
-  ownTokenCall,
-  type RpcMethod,
   readCall,
   rejectingHandler,
-  rpcNamesByAclTable,
-  timeField,
-  type Value,
   writeCall,
-} from "../../../core/agent/internal.ts";
+} from "../../../core/endpoints/dispatch/method.ts";
+import {
+  decodeAclRecord,
+  decodeDraft,
+  encodeAclRecord,
+  encodeDraft,
+  rpcNamesByAclTable,
+} from "../../../core/endpoints/wire/acl.ts";
+import { decodeQueryOptions } from "../../../core/endpoints/wire/query-options.ts";
+import { encodeMap, encodeTime, timeField } from "../../../core/endpoints/wire/values.ts";
 import { type Clock, unreachable } from "../../../core/plugin/mod.ts";
+import type { RpcMethod } from "../../../core/plugin/server.ts";
 import { auditAclRequest } from "../audit.ts";
 import {
   type AclAdminApi,

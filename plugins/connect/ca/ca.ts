@@ -10,31 +10,26 @@
  * - A leaf has one identity, and the caller may write that service or node.
  * - The record changes as a whole, and only if nobody has changed it meanwhile.
  */
+
+import { anonymousToken, type Caller } from "../../../core/acl/acl.ts";
+import { permissionDeniedError } from "../../../core/acl/denial.ts";
+import type { AclApi } from "../../../core/api/acl.ts";
+import type { ReadOptions, WriteOptions } from "../../../core/api/store.ts";
+import { publicCaRoots } from "../../../core/catalog/apply/connect-ca.ts";
+import type { CaRecord } from "../../../core/catalog/model/ca-records.ts";
+import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
+import { requireWritable } from "../../../core/config/snapshot-copy.ts";
+import { type CaConfiguration, defaultCaConfiguration, parseCaSettings } from "../../../core/connect/ca-settings.ts";
+import { formatColonHex, validityForTtl } from "../../../core/connect/connect.ts";
+import { authorityUri, trustDomainFor } from "../../../core/connect/spiffe.ts";
+import { RefusalLog } from "../../../core/limits/refusal-log.ts";
 import {
-  type AclApi,
-  anonymousToken,
-  authorityUri,
-  type CaConfiguration,
-  type Caller,
-  type CaRecord,
-  type Certificates,
-  defaultCaConfiguration,
-  formatColonHex,
-  isPrimaryDatacenter,
-  parseCaSettings,
-  permissionDeniedError,
-  publicCaRoots,
-  type ReadOptions,
-  RefusalLog,
-  requireWritable,
-  trustDomainFor,
   type UnauthenticatedCaller,
   UnauthenticatedQueues,
   unauthenticatedCpuShare,
-  validityForTtl,
-  type WriteOptions,
-} from "../../../core/agent/internal.ts";
+} from "../../../core/limits/unauthenticated.ts";
 import { type Cancel, deepEqual, type Millis } from "../../../core/plugin/mod.ts";
+import type { Certificates } from "../../../core/ports/certificates.ts";
 import { csrError, leafSubjectNames, requestedSpiffeId } from "./names.ts";
 import type { CaProvider, CaProviderOptions } from "./provider.ts";
 import { leafValidity, uniqueCaSubjectNames } from "./roots.ts";

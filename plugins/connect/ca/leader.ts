@@ -2,26 +2,23 @@
  * The leader's work for the certificate authority. It drops retired roots. In a secondary
  * datacenter it follows the primary's root, and has the primary sign a key that never leaves here.
  */
+
 import {
-  type CaConfiguration,
-  type CaFields,
-  type CaRecord,
-  type CaRoot,
-  type CertificateWithKey,
-  formatColonHex,
-  initialCaConfiguration,
-  isPrimaryDatacenter,
-  type LeaderRoutine,
-  type LogIndex,
   type PrimaryReadOptions,
-  parseCaSettings,
   SecondaryReplicator,
   type SecondaryReplicatorOptions,
-  type ServerContext,
-  topics,
   waitForPrimaryChange,
-} from "../../../core/agent/internal.ts";
+} from "../../../core/agent/leader/replication.ts";
+import type { CaFields, CaRecord, CaRoot } from "../../../core/catalog/model/ca-records.ts";
+import { topics } from "../../../core/catalog/tables/watch.ts";
+import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
+import { type CaConfiguration, initialCaConfiguration, parseCaSettings } from "../../../core/connect/ca-settings.ts";
+import { formatColonHex } from "../../../core/connect/connect.ts";
 import { type AgentConfig, deepEqual, type Millis, messageOf, type Timer } from "../../../core/plugin/mod.ts";
+import type { ServerContext } from "../../../core/plugin/rpc.ts";
+import type { LeaderRoutine } from "../../../core/plugin/server.ts";
+import type { CertificateWithKey } from "../../../core/ports/certificates.ts";
+import type { LogIndex } from "../../../core/types/ids.ts";
 import type { CaProvider } from "./provider.ts";
 import { carryOverRoots, newCa, pruneRoots, uniqueCaSubjectNames } from "./roots.ts";
 import { signIntermediateCall } from "./rpc.ts";

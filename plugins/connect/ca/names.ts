@@ -2,19 +2,20 @@
  * The certificates of the servers' own CA. A request gives its public key, its identity and
  * its alternative names. The signer writes everything else.
  */
+
+import { isDnsName } from "../../../core/connect/connect.ts";
 import {
   type AgentId,
   agentUri,
   authorityUri,
-  isDnsName,
   type LeafId,
-  parseIp,
   parseSpiffe,
   type ServiceId,
-  type SubjectAltNames,
   serviceUri,
-} from "../../../core/agent/internal.ts";
+} from "../../../core/connect/spiffe.ts";
+import { parseIp } from "../../../core/go/ip.ts";
 import { AgentError, oneLine } from "../../../core/plugin/mod.ts";
+import type { SubjectAltNames } from "../../../core/ports/certificates.ts";
 
 /** A client does not know the cluster's trust domain yet. Consul's clients send this one, too. */
 export const placeholderTrustDomain = "unknown.consul";

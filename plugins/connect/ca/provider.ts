@@ -2,19 +2,14 @@
  * Keeps the CA's record. The primary datacenter makes its root at the first need, so an
  * agent that never uses Connect never loads the library for certificates.
  */
-import {
-  type CaConfiguration,
-  type CaFields,
-  type CaRecord,
-  type Indexed,
-  initialCaConfiguration,
-  isPrimaryDatacenter,
-  meshCaFailing,
-  publicCaRoots,
-  rejected,
-  type ServerContext,
-  topics,
-} from "../../../core/agent/internal.ts";
+
+import { publicCaRoots } from "../../../core/catalog/apply/connect-ca.ts";
+import type { CaFields, CaRecord } from "../../../core/catalog/model/ca-records.ts";
+import type { Indexed } from "../../../core/catalog/model/records.ts";
+import { topics } from "../../../core/catalog/tables/watch.ts";
+import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
+import { type CaConfiguration, initialCaConfiguration } from "../../../core/connect/ca-settings.ts";
+import { rejected } from "../../../core/errors/errors.ts";
 import type { WarningSink } from "../../../core/plugin/mod.ts";
 import {
   type AgentConfig,
@@ -29,6 +24,8 @@ import {
   type StringMap,
   uuid,
 } from "../../../core/plugin/mod.ts";
+import type { ServerContext } from "../../../core/plugin/rpc.ts";
+import { meshCaFailing } from "../../../core/warnings/features.ts";
 import { type CaDependencies, newCa, reconfigureCa } from "./roots.ts";
 
 /** How often a change begins again because another one came first. */

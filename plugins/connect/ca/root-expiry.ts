@@ -1,12 +1,10 @@
 /** The leader warns before the active root expires. Nothing renews a root by itself. */
-import {
-  type LeaderRoutine,
-  meshRootExpired,
-  meshRootExpiring,
-  type ServerContext,
-  topics,
-} from "../../../core/agent/internal.ts";
+
+import { topics } from "../../../core/catalog/tables/watch.ts";
 import { type Clock, certExpiryWarningWindow, type Millis, type Timer, type WarningSink } from "../../../core/plugin/mod.ts";
+import type { ServerContext } from "../../../core/plugin/rpc.ts";
+import type { LeaderRoutine } from "../../../core/plugin/server.ts";
+import { meshRootExpired, meshRootExpiring } from "../../../core/warnings/features.ts";
 
 /** Timers do not follow a wall clock that is set. */
 const checkInterval: Millis = 60_000;

@@ -3,32 +3,22 @@
  * that have no certificate yet. Consul's clients then follow ConnectCA.Roots, and renew through
  * ConnectCA.Sign.
  */
-import {
-  type CaConfiguration,
-  type Call,
-  caRootsToStruct,
-  decodeCaConfiguration,
-  decodeQueryOptions,
-  decodeRoots,
-  encodeMap,
-  encodeTime,
-  Fields,
-  type Indexed,
-  jsonObjectToMsgpackMap,
-  type LogIndex,
-  parseSpiffe,
-  permissionsTo,
-  type QueryResults,
-  type ReadOptions,
-  type RpcMethod,
-  readCall,
-  type Struct,
-  timeField,
-  type Validity,
-  type WriteOptions,
-  writeCall,
-} from "../../../core/agent/internal.ts";
+
+import { permissionsTo } from "../../../core/acl/operations.ts";
+import type { ReadOptions, WriteOptions } from "../../../core/api/store.ts";
+import type { QueryResults } from "../../../core/catalog/model/queries.ts";
+import type { Indexed } from "../../../core/catalog/model/records.ts";
+import { Fields } from "../../../core/codec/fields.ts";
+import type { CaConfiguration } from "../../../core/connect/ca-settings.ts";
+import { parseSpiffe } from "../../../core/connect/spiffe.ts";
+import { caRootsToStruct, decodeCaConfiguration, decodeRoots } from "../../../core/endpoints/connect-ca.ts";
+import { type Call, readCall, writeCall } from "../../../core/endpoints/dispatch/method.ts";
+import { decodeQueryOptions } from "../../../core/endpoints/wire/query-options.ts";
+import { encodeMap, encodeTime, jsonObjectToMsgpackMap, type Struct, timeField } from "../../../core/endpoints/wire/values.ts";
 import { type Cancel, messageOf } from "../../../core/plugin/mod.ts";
+import type { RpcMethod } from "../../../core/plugin/server.ts";
+import type { Validity } from "../../../core/ports/certificates.ts";
+import type { LogIndex } from "../../../core/types/ids.ts";
 import { signingRateLimitError } from "./signing-limit.ts";
 
 /** All methods reject if the servers have Connect switched off. */

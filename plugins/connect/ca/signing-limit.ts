@@ -2,7 +2,11 @@
  * Keeps the requests for certificates from taking a server's thread, as after a rotation. Senders
  * take turns, because a request counts before its permissions are known.
  */
-import { FairQueue, FairSemaphore, type ParsedCaSettings, type RefusalLog } from "../../../core/agent/internal.ts";
+
+import type { ParsedCaSettings } from "../../../core/connect/ca-settings.ts";
+import { FairQueue } from "../../../core/limits/fair-queue.ts";
+import { FairSemaphore } from "../../../core/limits/fair-semaphore.ts";
+import type { RefusalLog } from "../../../core/limits/refusal-log.ts";
 import { AgentError, type Clock, type Millis, RateLimit } from "../../../core/plugin/mod.ts";
 
 /** An ordinary request takes about a millisecond, and so many may share a turn. */

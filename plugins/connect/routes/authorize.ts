@@ -2,37 +2,28 @@
  * /v1/agent/connect/authorize: decides whether a service accepts a connection. The caller has
  * verified the client's certificate, so only the name in it counts here.
  */
+import { type AclConfig, defaultIntentionAction } from "../../../core/config/acl.ts";
+import { tenancyFields } from "../../../core/config/definitions/unsupported-fields.ts";
 import {
-  type AclConfig,
   connectionAction,
   createIntentionEnd,
-  defaultIntentionAction,
   findDecidingIntention,
   type Intention,
   type IntentionEnd,
   intentionText,
-  parseSpiffe,
-  rejected,
-  tenancyFields,
-} from "../../../core/agent/internal.ts";
-import {
-  type ApiContext,
-  asString,
-  cacheHeaders,
-  callerOf,
-  HttpError,
-  type HttpReply,
-  type HttpRequest,
-  isPretty,
-  jsonInInsertionOrder,
-  jsonReply,
-  type Route,
-  readBody,
-  readToken,
-  refuseNamespace,
-  string,
-  struct,
-} from "../../http/internal.ts";
+} from "../../../core/connect/intentions.ts";
+import { parseSpiffe } from "../../../core/connect/spiffe.ts";
+import { rejected } from "../../../core/errors/errors.ts";
+import { string, struct } from "../../../core/go/json-decode.ts";
+import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";
+import { callerOf } from "../../http/access.ts";
+import { asString, readBody } from "../../http/bodies.ts";
+import { cacheHeaders } from "../../http/cache.ts";
+import type { ApiContext } from "../../http/context.ts";
+import { isPretty, refuseNamespace } from "../../http/query.ts";
+import { HttpError, jsonReply } from "../../http/reply.ts";
+import type { HttpReply, HttpRequest, Route } from "../../http/route.ts";
+import { readToken } from "../../http/token.ts";
 
 const authorizeBody = struct(
   "structs.ConnectAuthorizeRequest",

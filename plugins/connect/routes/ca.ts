@@ -2,42 +2,20 @@
  * /v1/connect/ca/: the roots and the configuration of the servers' certificate authority.
  * /v1/agent/connect/ca/: the roots and the certificates of services, from the agent's memory.
  */
-import { caRootsToStruct, type QueryResults } from "../../../core/agent/internal.ts";
+
+import type { QueryResults } from "../../../core/catalog/model/queries.ts";
+import { caRootsToStruct } from "../../../core/endpoints/connect-ca.ts";
+import { any, bool, customUnmarshaler, map, string, struct, uint64 } from "../../../core/go/json-decode.ts";
+import { jsonInInsertionOrder, jsonString, jsonWithSortedKeys } from "../../../core/go/json-write.ts";
 import { type JsonObject, messageOf, parseBool, utf8 } from "../../../core/plugin/mod.ts";
-import {
-  type ApiContext,
-  any,
-  asBoolean,
-  asString,
-  asStringMap,
-  asStruct,
-  bool,
-  buildRenderedReply,
-  cacheHeaders,
-  customUnmarshaler,
-  emptyReply,
-  HttpError,
-  type HttpReply,
-  type HttpRequest,
-  isPretty,
-  jsonBody,
-  jsonInInsertionOrder,
-  jsonReply,
-  jsonString,
-  jsonWithSortedKeys,
-  map,
-  metaHeaders,
-  parseWriteOptions,
-  type Route,
-  readBody,
-  readParameters,
-  refuseNamespace,
-  serveShared,
-  string,
-  struct,
-  timeJson,
-  uint64,
-} from "../../http/internal.ts";
+import { asBoolean, asString, asStringMap, asStruct, readBody } from "../../http/bodies.ts";
+import { cacheHeaders } from "../../http/cache.ts";
+import { type ApiContext, serveShared } from "../../http/context.ts";
+import { isPretty, parseWriteOptions, readParameters, refuseNamespace } from "../../http/query.ts";
+import { emptyReply, HttpError, jsonBody, jsonReply } from "../../http/reply.ts";
+import type { HttpReply, HttpRequest, Route } from "../../http/route.ts";
+import { buildRenderedReply, metaHeaders } from "../../http/shared.ts";
+import { timeJson } from "../../http/times.ts";
 import { readOnlyStateMessage } from "../ca/provider.ts";
 import type { CaApi } from "../ca/rpc.ts";
 import type { LeafCertificates } from "../leaf-certificates.ts";

@@ -1,45 +1,25 @@
 /** /v1/config: writes, reads, lists and deletes config entries. */
-import {
-  type ConfigEntryRecord,
-  type ConnectCommand,
-  canonicalEntryName,
-  entryKinds,
-  entryShapes,
-  goQuote,
-  hashOf,
-  intentionsKind,
-  isEntryKind,
-  jsonBodyLimits,
-  type LogIndex,
-  parseEntry,
-  parseJson,
-  parseUint64,
-  rejected,
-  requireEntryKind,
-  requireVisible,
-  stringifyByShape,
-  unsupportedEntryKinds,
-} from "../../../core/agent/internal.ts";
+import { type ConfigEntryRecord, type ConnectCommand, requireVisible } from "../../../core/catalog/model/connect-records.ts";
+import { canonicalEntryName, hashOf } from "../../../core/connect/config-entries.ts";
+import { requireEntryKind } from "../../../core/connect/entry-decode.ts";
+import { stringifyByShape } from "../../../core/connect/entry-json.ts";
+import { parseEntry } from "../../../core/connect/entry-rules.ts";
+import { entryKinds, entryShapes, isEntryKind, unsupportedEntryKinds } from "../../../core/connect/entry-schema.ts";
+import { intentionsKind } from "../../../core/connect/service-intentions.ts";
+import { rejected } from "../../../core/errors/errors.ts";
+import { parseJson } from "../../../core/go/json.ts";
+import { parseUint64 } from "../../../core/go/numbers.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import { jsonBodyLimits } from "../../../core/limits/work-limits.ts";
 import { AgentError, messageOf, text, utf8 } from "../../../core/plugin/mod.ts";
-import {
-  type ApiContext,
-  booleanReply,
-  buildRenderedReply,
-  HttpError,
-  type HttpReply,
-  type HttpRequest,
-  isPretty,
-  jsonBody,
-  jsonBodyBytesMax,
-  jsonReply,
-  parseWriteOptions,
-  type Route,
-  readParameters,
-  refuseNamespace,
-  serveEmptyList,
-  serveShared,
-  textHeaders,
-} from "../../http/internal.ts";
+import type { LogIndex } from "../../../core/types/ids.ts";
+import { jsonBodyBytesMax } from "../../http/bodies.ts";
+import { type ApiContext, serveShared } from "../../http/context.ts";
+import { isPretty, parseWriteOptions, readParameters, refuseNamespace } from "../../http/query.ts";
+import { booleanReply, HttpError, jsonBody, jsonReply, textHeaders } from "../../http/reply.ts";
+import type { HttpReply, HttpRequest, Route } from "../../http/route.ts";
+import { serveEmptyList } from "../../http/routes/empty-lists.ts";
+import { buildRenderedReply } from "../../http/shared.ts";
 import { isUnknownKindError, supportsIntentionEntries } from "../supported-kinds.ts";
 
 export function configEntryRoutes(context: ApiContext): readonly Route[] {

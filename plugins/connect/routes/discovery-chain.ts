@@ -1,27 +1,16 @@
 /** /v1/discovery-chain/: the compiled chain of a service. A POST carries overrides. */
-import {
-  type ChainOverrides,
-  chainShape,
-  decodeStruct,
-  jsonBodyLimits,
-  overridesShape,
-  parseJson,
-  stringifyByShape,
-} from "../../../core/agent/internal.ts";
+import { type ChainOverrides, chainShape, overridesShape } from "../../../core/connect/discovery-chain.ts";
+import { decodeStruct } from "../../../core/connect/entry-decode.ts";
+import { stringifyByShape } from "../../../core/connect/entry-json.ts";
+import { parseJson } from "../../../core/go/json.ts";
+import { jsonBodyLimits } from "../../../core/limits/work-limits.ts";
 import { messageOf, text } from "../../../core/plugin/mod.ts";
-import {
-  type ApiContext,
-  buildRenderedReply,
-  HttpError,
-  type HttpReply,
-  type HttpRequest,
-  jsonBody,
-  type Route,
-  readParameters,
-  refuseNamespace,
-  requirePathSuffix,
-  serveShared,
-} from "../../http/internal.ts";
+import { type ApiContext, serveShared } from "../../http/context.ts";
+import { readParameters, refuseNamespace } from "../../http/query.ts";
+import { HttpError, jsonBody } from "../../http/reply.ts";
+import type { HttpReply, HttpRequest, Route } from "../../http/route.ts";
+import { requirePathSuffix } from "../../http/routes/selection.ts";
+import { buildRenderedReply } from "../../http/shared.ts";
 
 /** The overrides become part of the key of a shared read. */
 const overridesBytesMax = 4096;

@@ -1,39 +1,22 @@
 /** Intentions in the bodies of requests and replies. */
-import {
-  decodeStruct,
-  endsFromWireFields,
-  endsToWireFields,
-  type IntentionDraft,
-  type IntentionRecord,
-  l7IntentionShape,
-  parseLiteralJsonBody,
-  precedenceOf,
-  type RequestPermission,
-  stringifyByShape,
-  unsupportedIntentionFields,
-  withoutEmpty,
-} from "../../../core/agent/internal.ts";
+
+import type { IntentionRecord } from "../../../core/catalog/model/connect-records.ts";
+import { unsupportedIntentionFields } from "../../../core/config/definitions/unsupported-fields.ts";
+import type { IntentionPermission as RequestPermission } from "../../../core/connect/config-entries.ts";
+import { decodeStruct } from "../../../core/connect/entry-decode.ts";
+import { stringifyByShape } from "../../../core/connect/entry-json.ts";
+import { l7IntentionShape } from "../../../core/connect/entry-schema.ts";
+import type { IntentionDraft } from "../../../core/connect/intention-rules.ts";
+import { endsFromWireFields, endsToWireFields, precedenceOf } from "../../../core/connect/intentions.ts";
+import { parseLiteralJsonBody } from "../../../core/go/json.ts";
+import { any, customUnmarshaler, decodeAs, int, map, safeInt, string, struct, uint64 } from "../../../core/go/json-decode.ts";
+import { jsonInInsertionOrder, jsonStringMap } from "../../../core/go/json-write.ts";
 import { AgentError, type Json } from "../../../core/plugin/mod.ts";
-import {
-  any,
-  asNumber,
-  asString,
-  asStringMap,
-  asStruct,
-  customUnmarshaler,
-  decodeAs,
-  HttpError,
-  type HttpRequest,
-  int,
-  jsonInInsertionOrder,
-  jsonStringMap,
-  map,
-  safeInt,
-  string,
-  struct,
-  timeJson,
-  uint64,
-} from "../../http/internal.ts";
+import { withoutEmpty } from "../../../core/values/json.ts";
+import { asNumber, asString, asStringMap, asStruct } from "../../http/bodies.ts";
+import { HttpError } from "../../http/reply.ts";
+import type { HttpRequest } from "../../http/route.ts";
+import { timeJson } from "../../http/times.ts";
 
 /** Has room for the fullest Meta, also if it is escaped. */
 const bodyBytesMax = 256 * 1024;

@@ -1,48 +1,30 @@
 /** /v1/connect/intentions: by ID as in Consul 1.8, and by names (`exact`) as in later versions. */
+
 import {
-  type Command,
-  type CommandResult,
-  checkMatchNameLimit,
   checkSourceType,
-  collectInSteps,
-  compareAsUtf8,
-  defaultIntentionAction,
   deleteNotFoundError,
-  goQuote,
-  type IntentionDraft,
-  type IntentionEnd,
-  type IntentionEnds,
-  type IntentionRecord,
   intentionDelete,
   intentionNotFoundText,
   intentionPut,
-  parseEnd,
-  rejected,
-  requireVisible,
-  sameEnds,
   validateIntentionId,
-} from "../../../core/agent/internal.ts";
+} from "../../../core/api/intentions.ts";
+import type { Command, CommandResult } from "../../../core/catalog/model/commands.ts";
+import { type IntentionRecord, requireVisible } from "../../../core/catalog/model/connect-records.ts";
+import { checkMatchNameLimit } from "../../../core/catalog/query/intentions.ts";
+import { defaultIntentionAction } from "../../../core/config/acl.ts";
+import type { IntentionDraft } from "../../../core/connect/intention-rules.ts";
+import { type IntentionEnd, type IntentionEnds, parseEnd, sameEnds } from "../../../core/connect/intentions.ts";
+import { rejected } from "../../../core/errors/errors.ts";
+import { type JsonTextParts, jsonListFieldParts, jsonString } from "../../../core/go/json-write.ts";
+import { goQuote } from "../../../core/go/text.ts";
+import { collectInSteps } from "../../../core/limits/steps.ts";
 import { type AgentError, messageOf } from "../../../core/plugin/mod.ts";
-import {
-  type ApiContext,
-  booleanReply,
-  HttpError,
-  type HttpReply,
-  type HttpRequest,
-  isPretty,
-  type JsonTextParts,
-  jsonListFieldParts,
-  jsonReply,
-  jsonString,
-  type Method,
-  parseWriteOptions,
-  type Route,
-  readParameters,
-  refuseNamespace,
-  renderObjectReply,
-  serveShared,
-  shortAndLongRenderers,
-} from "../../http/internal.ts";
+import { compareAsUtf8 } from "../../../core/values/bytes.ts";
+import { type ApiContext, serveShared } from "../../http/context.ts";
+import { isPretty, parseWriteOptions, readParameters, refuseNamespace } from "../../http/query.ts";
+import { booleanReply, HttpError, jsonReply } from "../../http/reply.ts";
+import type { HttpReply, HttpRequest, Method, Route } from "../../http/route.ts";
+import { renderObjectReply, shortAndLongRenderers } from "../../http/shared.ts";
 import { serversTooOldError, sharedReadOptions } from "./config.ts";
 import { intentionBodyGoType, intentionJson, readIntentionBody } from "./intention-json.ts";
 

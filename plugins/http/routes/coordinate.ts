@@ -7,9 +7,9 @@ import type { Coordinate } from "../../../core/types/coordinate.ts";
 import { emptyBytes } from "../../../core/values/bytes.ts";
 import { asNumber, asString, asStruct, coordinateUpdateGoType, readBody } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
-import type { HttpReply, HttpRequest, Method, Route } from "../internal.ts";
 import { isPretty, parseWriteOptions, readParameters } from "../query.ts";
 import { emptyReply, HttpError, jsonBody, jsonReply } from "../reply.ts";
+import type { HttpReply, HttpRequest, Method, Route } from "../route.ts";
 import { coordinateEntryJson } from "../shapes.ts";
 import { buildRenderedReply, renderListReply, withoutIndexHeaders } from "../shared.ts";
 

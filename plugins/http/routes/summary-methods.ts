@@ -2,27 +2,22 @@
  * The RPC methods behind three routes of Consul's client agents. Our own agents compute these
  * results themselves, so that the routes also work with Consul 1.8 servers.
  */
-import {
-  decodeQueryOptions,
-  encodeCheckServiceNode,
-  encodeMap,
-  encodeQueryMeta,
-  encodeTime,
-  nanoseconds,
-  permissionsTo,
-  rpcMethods,
-  type Struct,
-} from "../../../core/agent/internal.ts";
+
+import { permissionsTo } from "../../../core/acl/operations.ts";
 import type { ServerHealth } from "../../../core/api/autopilot.ts";
 import { readCacheKey } from "../../../core/api/read-key.ts";
 import type { ReadOptions } from "../../../core/api/store.ts";
 import type { CheckServiceNode } from "../../../core/catalog/model/records.ts";
 import type { Fields } from "../../../core/codec/fields.ts";
 import { type Encodable, Encoded, encodeListInSteps, encodePieces } from "../../../core/codec/msgpack.ts";
+import { decodeQueryOptions, encodeQueryMeta } from "../../../core/endpoints/wire/query-options.ts";
+import { encodeCheckServiceNode } from "../../../core/endpoints/wire/records.ts";
+import { encodeMap, encodeTime, nanoseconds, type Struct } from "../../../core/endpoints/wire/values.ts";
 import { rejected } from "../../../core/errors/errors.ts";
 import { finish, type Steps, visitAll } from "../../../core/limits/steps.ts";
 import { inTurns } from "../../../core/limits/turns.ts";
 import type { InternalContext, InternalPlugin } from "../../../core/plugin/plugin.ts";
+import { rpcMethods } from "../../../core/plugin/server.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import type { StringMap } from "../../../core/types/json.ts";
 import { healthCountsOf } from "./catalog-overview.ts";

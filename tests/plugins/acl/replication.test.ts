@@ -1,6 +1,6 @@
 import { createCrypto } from "../../../adapters/node-api/crypto.ts";
 import { anonymousToken } from "../../../core/acl/acl.ts";
-import { hashSecret } from "../../../core/agent/internal.ts";
+import { hashSecret } from "../../../core/acl/secrets.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import { type AclCommand, type AclRecordQueryKind, aclRecordQuery } from "../../../core/catalog/model/acl-records.ts";
 import type { QueryOf } from "../../../core/catalog/model/queries.ts";

@@ -2,7 +2,7 @@
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { override, tokens } from "../../../adapters/node/embed.ts";
 import type { InternalPlugin } from "../../../core/plugin/mod.ts";
-import { httpRoutes, type Route, routeTableExtensionPoint } from "../../../plugins/http/internal.ts";
+import { httpRoutes, type Route, routeTableExtensionPoint } from "../../../plugins/http/route.ts";
 import { operationGroups } from "../../../plugins/openapi/document.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { Contract, type Document, servedDocument } from "../../support/openapi.ts";

@@ -7,7 +7,7 @@ import type { HttpClientRequest, Logger, Runtime } from "../../../core/ports/mod
 import type { ProcessCommand, ProcessResult } from "../../../core/ports/process-runner.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
 import { text, utf8 } from "../../../core/values/bytes.ts";
-import { inProcessHttpApiPoint } from "../../../plugins/http/internal.ts";
+import { inProcessHttpApiPoint } from "../../../plugins/http/route.ts";
 import { scriptHandlerTimeout } from "../../../plugins/watches/handlers.ts";
 import { watchesPlugin } from "../../../plugins/watches/plugin.ts";
 import { assert, describe, it } from "../../support/harness.ts";
