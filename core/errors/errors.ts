@@ -112,13 +112,34 @@ export function isError(value: unknown): value is Error {
   return value instanceof Error || /^\[object (Error|DOMException)]$/.test(Object.prototype.toString.call(value));
 }
 
+/** Errors can refer to each other in a cycle. */
+const nestingMax = 4;
+const aggregatedErrorsMax = 8;
+
 /**
- * The text of anything that was thrown. Some errors of platforms have no text of their own, but a
- * cause that has one.
+ * The text of anything that was thrown. Platforms often put the reason into a nested error: `fetch`
+ * into the `cause` of a TypeError, and a connection to several addresses into an AggregateError.
+ * The cause of any other error is left out, because its message usually repeats it.
  */
 export function messageOf(error: unknown): string {
+  return nestedMessageOf(error, nestingMax);
+}
+
+function nestedMessageOf(error: unknown, levelsLeft: number): string {
   if (!isError(error)) return String(error);
-  return error.message === "" && isError(error.cause) ? error.cause.message : error.message;
+
+  const nested = levelsLeft > 0 ? reasonsOf(error) : [];
+  const reasons = new Set(nested.map((reason) => nestedMessageOf(reason, levelsLeft - 1)));
+  const added = [...reasons].filter((reason) => !error.message.includes(reason)).join("; ");
+  return [error.message, added].filter(Boolean).join(": ");
+}
+
+function reasonsOf(error: Error): readonly unknown[] {
+  const { errors } = error as Partial<AggregateError>;
+  if (error.name === "AggregateError" && Array.isArray(errors)) return errors.slice(0, aggregatedErrorsMax);
+
+  const needsCause = error.message === "" || error.name === "TypeError";
+  return needsCause && error.cause !== undefined ? [error.cause] : [];
 }
 
 /**

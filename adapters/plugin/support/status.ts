@@ -106,9 +106,7 @@ function locationOf(error: unknown): { readonly at?: string } {
 /** Returns one line of limited length for any value that was thrown. */
 export function describeThrown(error: unknown): string {
   try {
-    // `fetch` rejects with "fetch failed", and has the reason only in the cause.
-    const cause = error instanceof TypeError && error.cause !== undefined ? `: ${messageOf(error.cause)}` : "";
-    return oneLine(messageOf(error) + cause, errorLengthMax);
+    return oneLine(messageOf(error), errorLengthMax);
   } catch {
     return "it threw a value that cannot be shown";
   }

@@ -4,10 +4,18 @@ import { JsonError } from "../../../core/go/json.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 describe("messageOf", () => {
+  const refusedTwice = new AggregateError([new Error("refused by a"), new Error("refused by b")]);
+  const circular = new TypeError("again");
+  circular.cause = circular;
+
   const cases: readonly (readonly [string, unknown, string])[] = [
     ["an error", new Error("full"), "full"],
     ["an error with a cause", new Error("full", { cause: new Error("quota") }), "full"],
     ["an error whose message is only in its cause", new TypeError("", { cause: new Error("end of file") }), "end of file"],
+    ["an AggregateError without a message", refusedTwice, "refused by a; refused by b"],
+    ["a failed fetch", new TypeError("fetch failed", { cause: refusedTwice }), "fetch failed: refused by a; refused by b"],
+    ["an error that already quotes its cause", new TypeError("no URL: a b", { cause: "a b" }), "no URL: a b"],
+    ["an error that is its own cause", circular, "again"],
     ["a thrown value that is not an Error", 7, "7"],
   ];
   for (const [what, thrown, text] of cases)
