@@ -47,6 +47,9 @@ export function parseHcl(text: string): HclObject {
 /** The lists that stand for blocks, as opposed to those that were written in brackets. */
 const blockLists = new WeakSet<HclValue[]>();
 
+/** The block lists whose blocks have labels. Each item is an object with its label as the key. */
+const labelledLists = new WeakSet<HclValue[]>();
+
 function blockList(blocks: HclValue[]): HclValue[] {
   blockLists.add(blocks);
   return blocks;
@@ -54,14 +57,29 @@ function blockList(blocks: HclValue[]): HclValue[] {
 
 /**
  * Returns a part of {@link parseHcl}'s result as its author would have written it in JSON: a single
- * block is an object. Repeated blocks, and lists in brackets of any length, stay lists.
+ * block is an object, and so is any number of labelled blocks, by their labels. Repeated blocks
+ * without different labels, and lists in brackets of any length, stay lists.
  */
 export function unwrapBlocks(value: HclValue): HclValue {
   if (typeof value !== "object" || value === null) return value;
   if (!Array.isArray(value)) return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, unwrapBlocks(item)]));
 
+  if (labelledLists.has(value)) return unwrapBlocks(groupByLabel(value as HclObject[]));
+
   const isSingleBlock = blockLists.has(value) && value.length === 1;
   return isSingleBlock ? unwrapBlocks(value[0] as HclValue) : value.map(unwrapBlocks);
+}
+
+function groupByLabel(blocks: readonly HclObject[]): HclObject {
+  const groups = new Map<string, HclValue[]>();
+  for (const [label, inner] of blocks.flatMap((block) => Object.entries(block))) {
+    const group = groups.get(label) ?? blockList([]);
+    groups.set(label, group);
+    for (const block of [inner].flat()) group.push(block);
+    // The blocks have a further label.
+    if (Array.isArray(inner) && labelledLists.has(inner)) labelledLists.add(group);
+  }
+  return Object.fromEntries(groups);
 }
 
 function jsonObject(text: string): HclObject {
@@ -97,6 +115,7 @@ function decodeObject(items: readonly HclItem[], into: HclObject, name: string, 
  */
 function decodeLabelled(items: readonly HclItem[], before: HclValue | undefined, name: string): HclValue {
   const list = Array.isArray(before) ? before : blockList([]);
+  labelledLists.add(list);
   items.forEach((item, at) => {
     list.push(decodeObject([item], {}, `${name}[${at}]`, undefined));
   });

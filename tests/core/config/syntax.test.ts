@@ -3,7 +3,7 @@ import { AgentError } from "../../../core/errors/errors.ts";
 import { formatDuration, parseDuration } from "../../../core/go/duration.ts";
 import { parseJson, parseLiteralJsonBody } from "../../../core/go/json.ts";
 import { goQuote } from "../../../core/go/text.ts";
-import { type HclValue, parseHcl } from "../../../core/hcl/hcl.ts";
+import { type HclValue, parseHcl, unwrapBlocks } from "../../../core/hcl/hcl.ts";
 import { jsonBodyLimits } from "../../../core/limits/work-limits.ts";
 import { utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -259,4 +259,17 @@ describe("durations", () => {
 
 it("goQuote escapes a string as Go's %q does", () => {
   assert.equal(goQuote('a"\\\n\x01\x7f é\u200b\u{1F600}\u{E0001}'), '"a\\"\\\\\\n\\x01\\x7f é\\u200b\u{1F600}\\U000e0001"');
+});
+
+describe("the shape of a plugin's settings", () => {
+  for (const [source, expected] of [
+    ['repo "app" { n = 1 }', { repo: { app: { n: 1 } } }],
+    ['repo "app" { n = 1 } repo "web" { n = 2 }', { repo: { app: { n: 1 }, web: { n: 2 } } }],
+    ['repo "git" "app" { n = 1 } repo "git" "web" { n = 2 }', { repo: { git: { app: { n: 1 }, web: { n: 2 } } } }],
+    ['repo "app" { n = 1 } repo "app" { n = 2 }', { repo: { app: [{ n: 1 }, { n: 2 }] } }],
+    ["repo { n = 1 } repo { n = 2 }", { repo: [{ n: 1 }, { n: 2 }] }],
+  ] as const)
+    it(`the settings ${source} reach a plugin as ${JSON.stringify(expected)}`, () => {
+      assert.deepEqual(unwrapBlocks(parseHcl(source)), expected);
+    });
 });
