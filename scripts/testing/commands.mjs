@@ -83,15 +83,16 @@ export function judge(job, { status, output, timeout }) {
   const counts = { passed: 0, failed: 0, skipped: 0 };
   for (const [name, pattern] of Object.entries(runners[job.runner]?.counts ?? {}))
     counts[name] = Number(pattern.exec(output)?.findLast(Boolean) ?? 0);
+  // Node 20 counts the tests that --name leaves out as skipped.
+  if (job.testName !== undefined) counts.skipped = 0;
   const result = (verdict, reason) => ({ verdict, reason, counts: { ...counts, [verdict]: Math.max(counts[verdict], 1) } });
   if (timeout !== undefined) return result("failed", timeout);
   if (status !== 0) return result("failed", status === null ? "it was killed" : `exit code ${status}`);
   if (job.gate !== undefined) return result("passed");
-  // Node 20 counts the other tests as skipped. Bun prints no summary of a file without such a test.
+  // Bun prints no summary of a file in which no test has the name.
   const hasEnded =
     runners[job.runner].counts.passed.test(output) || (job.testName !== undefined && output.includes("matched 0 tests"));
-  if (job.testName !== undefined && hasEnded && !output.includes("SKIPPED: "))
-    return { verdict: "passed", counts: { ...counts, skipped: 0 } };
+  if (job.testName !== undefined && hasEnded && !output.includes("SKIPPED: ")) return { verdict: "passed", counts };
   // The exit code is 0, too, if the code under test ends the process.
   if (!hasEnded) return result("failed", "it ended before its runner printed a summary");
   // No package registry has Consul 1.21, so CI cannot install it.
