@@ -85,9 +85,9 @@ module.exports = {
       { pathNot: "^plugins/$1/|^adapters/plugin/mod[.]ts$", dependencyTypesNot: ["core"] },
     ),
     rule(
-      "plugins meet at extensions",
-      { path: "^plugins/([^/]+)/", pathNot: inBuiltInFeature },
-      { path: "^plugins/(?!$1/)(?!.*/extension\\.ts$)" },
+      "plugins import only http and the extension.ts of other plugins",
+      { path: "^plugins/([^/]+)/" },
+      { path: "^plugins/(?!$1/|http/)(?!.*/extension\\.ts$)" },
     ),
     rule(
       "plugins see no internals",
@@ -95,7 +95,7 @@ module.exports = {
       {
         path: "^core/",
         pathNot:
-          "^core/(agent/extension[.]ts|acl|api|plugin|catalog|config|connect|schema|go|hcl|codec|dns|ports|types|errors|values|limits|warnings|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
+          "^core/(agent/extension[.]ts|endpoints/wire|acl|api|plugin|catalog|config|connect|schema|go|hcl|codec|dns|ports|types|errors|values|limits|warnings|time|archive/(format|tar|verify)\\.ts|version\\.ts)",
       },
     ),
     rule(
