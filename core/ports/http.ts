@@ -83,6 +83,8 @@ export interface DirectRequest {
   readonly method: string;
   /** Path and query exactly as sent. */
   readonly target: string;
+  /** The scheme and host, such as "https://example.com:8501". The client has chosen the host. */
+  origin(): string;
   /** `name` must be in lower case. */
   header(name: string): string | undefined;
   /** All headers, with their names in lower case. */

@@ -26,6 +26,10 @@ export class FetchRequest implements DirectRequest {
     return this.#request.method;
   }
 
+  origin(): string {
+    return new URL(this.#request.url).origin;
+  }
+
   header(name: string): string | undefined {
     return this.#request.headers.get(name) ?? undefined;
   }

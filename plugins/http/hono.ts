@@ -144,6 +144,7 @@ function afterMiddleware(exchange: Exchange, headers: Headers): DirectRequest {
   return {
     method: request.method,
     target: request.target,
+    origin: () => request.origin(),
     from: request.from,
     cancel: request.cancel,
     // `Headers` joins repeated headers, whereas the API takes the first.
@@ -184,13 +185,19 @@ export function toWebRequest(request: DirectRequest, path: string, read: () => P
   if (!/^[A-Z]+$/.test(method) || ["CONNECT", "TRACE", "TRACK"].includes(method))
     throw new HttpError(405, `method ${method} not allowed`);
   const query = target.includes("?") ? target.slice(target.indexOf("?")).replaceAll("#", "%23") : "";
-  const host = request.header("host") ?? "";
-  const origin = /^[\w.:[\]-]+$/.test(host) && URL.canParse(`http://${host}`) ? `http://${host}` : "http://localhost";
   // The agent alone compresses replies.
   const headers = [...request.headers()].filter(([name]) => name !== "accept-encoding");
   const body = method === "GET" || method === "HEAD" ? null : lazyStream(read);
   const init = { method, headers, body, duplex: "half", signal };
-  return new Request(origin + escapePath(path) + query, init);
+  return new Request(validOriginOf(request) + escapePath(path) + query, init);
+}
+
+/** The header `Host` may be missing, or contain text that would change the URL's path. */
+function validOriginOf(request: DirectRequest): string {
+  const origin = request.origin();
+  const isValid = /^https?:\/\/[\w.:[\]-]+$/.test(origin) && URL.canParse(origin);
+  if (isValid) return origin;
+  return origin.startsWith("https:") ? "https://localhost" : "http://localhost";
 }
 
 function lazyStream(read: () => Promise<Bytes>): ReadableStream<Uint8Array> {

@@ -53,6 +53,10 @@ export class ParsedRequest implements HttpRequest {
     return this.#closing === undefined ? cancel : anyCancel(cancel, this.#closing);
   }
 
+  origin(): string {
+    return this.#request.origin();
+  }
+
   /** Lets the next GET of this target go straight to `read`. */
   remember(read: SharedReplyRead): void {
     const split = splitBlockingParameters(this.target);

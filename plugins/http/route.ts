@@ -25,6 +25,8 @@ export interface HttpRequest {
   readonly rest: string;
   /** The path and the query as the client sent them. */
   readonly target: string;
+  /** The scheme and host, such as "https://example.com:8501". The client has chosen the host. */
+  origin(): string;
   /** The parameters of the query string, percent-decoded. */
   readonly query: QueryValues;
   /** `name` must be in lower case. */

@@ -87,6 +87,7 @@ export class RunningWatch {
     const { status, headers, body } = await this.#options.api.send({
       method: "GET",
       target: escapeExactPath(watch.path) + encodeQuery(parameters),
+      origin: () => "http://localhost",
       header: (name) => (name === "x-consul-token" && token !== "" ? token : undefined),
       headers: () => (token === "" ? [] : [["x-consul-token", token]]),
       from: here,

@@ -47,15 +47,15 @@ const ids = (count: number): number[] => Array.from({ length: count }, (_, at) =
 describe("a request in HTTP/2", () => {
   it("an HTTP/2 request reaches the same handler, with the same fields, as an HTTP/1.1 request", async (test) => {
     const direct = (request: DirectRequest) =>
-      plain(`${request.method} ${request.target} ${request.header("host")} ${request.header("x-a")} ${request.from.host}`);
+      plain(`${request.method} ${request.target} ${request.origin()} ${request.header("x-a")} ${request.from.host}`);
     const { peer, secure } = await serving(test, { direct });
     const client = await peer();
     client.send(requestFrame(1, { ":path": "/a?b=c", "x-a": "1" }), requestFrame(3, { ":method": "HEAD" }));
     const { headers, body } = await client.response(1);
     assert.deepEqual([headers[":status"], headers["x-kind"], headers["content-length"]], ["200", "plain", `${body.length}`]);
-    assert.equal(text(body), "GET /a?b=c localhost 1 127.0.0.1");
+    assert.equal(text(body), "GET /a?b=c https://localhost 1 127.0.0.1");
     const head = await client.response(3);
-    assert.deepEqual([head.body.length, head.headers["content-length"]], [0, "36"]);
+    assert.deepEqual([head.body.length, head.headers["content-length"]], [0, "44"]);
     const old = await secure(["http/1.1"]);
     old.write(utf8("GET /a?b=c HTTP/1.1\r\nHost: localhost\r\nX-A: 1\r\nConnection: close\r\n\r\n"));
     assert.ok(text(await readAll(old)).endsWith(text(body)));

@@ -174,8 +174,7 @@ class Connections implements SharedServerContext {
     this.batches = new SocketIoBatcher(clock);
     this.#now = clock.monotonic();
     this.headerBytesMax = options.limits.headerBytesMax;
-    this.fetch = (request) =>
-      callFetchHandler(options, options.tls === undefined ? "http" : "https", request, this.#peers.get(request.from));
+    this.fetch = (request) => callFetchHandler(options, request, this.#peers.get(request.from));
     this.direct = options.direct ?? (() => undefined);
   }
 
@@ -225,8 +224,9 @@ class Connections implements SharedServerContext {
     if (secured === undefined) return client.left();
     const { socket: secure, peer } = secured;
     this.#peers.set(client.address, peer);
-    if (secure.alpnProtocol === "h2") return this.#serveStreams(secure, client);
-    this.#serve(secure, client);
+    const secureClient = { ...client, isSecure: true };
+    if (secure.alpnProtocol === "h2") return this.#serveStreams(secure, secureClient);
+    this.#serve(secure, secureClient);
     secure.resume();
   }
 

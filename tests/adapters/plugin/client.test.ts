@@ -179,6 +179,7 @@ describe("the caller client of a route", () => {
         method: "GET",
         path: "/v1/own",
         target: "/v1/own",
+        origin: () => "http://localhost",
         rest: "",
         from: { host: "" },
         cancel: new CancelSource(),

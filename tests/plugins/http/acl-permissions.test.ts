@@ -19,6 +19,7 @@ function sendTo(direct: HttpServeOptions["direct"], { fetch }: AgentHandle): Sen
     const answer = await direct?.({
       method,
       target: path,
+      origin: () => "http://localhost",
       header: (name) => headers[name],
       headers: () => Object.entries(headers),
       from: { host: "127.0.0.1", port: 1 },

@@ -36,6 +36,7 @@ const throughDirect: Way = async (agent, exchange) => {
   const request: DirectRequest = {
     method,
     target,
+    origin: () => `http://${lower.get("host") ?? "localhost"}`,
     header: (name) => lower.get(name),
     headers: () => lower,
     from,

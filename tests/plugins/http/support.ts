@@ -49,6 +49,7 @@ export function directRequest({
   return {
     method,
     target,
+    origin: () => `http://${lower.get("host") ?? "localhost"}`,
     header: (name) => lower.get(name),
     headers: () => lower,
     from: { host: from, port: 40_000 },

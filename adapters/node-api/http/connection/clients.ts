@@ -12,6 +12,8 @@ const tooManyConnections = "Refusing HTTP connections, because their client has 
 export interface Client {
   readonly address: Address;
   readonly account: ConnectionAccount;
+  /** True if the connection uses TLS. */
+  readonly isSecure?: boolean;
 }
 
 /**

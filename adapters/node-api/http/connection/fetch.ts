@@ -31,7 +31,6 @@ export type BodyStreamReader = ReturnType<BodyStream["getReader"]>;
 /** Calls a web-standard handler with the platform's own Request, and converts its Response. */
 export async function callFetchHandler(
   { fetch, checkPeer, limits }: HttpServeOptions,
-  scheme: "http" | "https",
   request: IncomingRequest,
   peer?: PeerCertificate,
 ): Promise<FetchResponse> {
@@ -48,7 +47,7 @@ export async function callFetchHandler(
     if (!(error instanceof AgentError) || error.code !== "too-large") throw error;
     return { status: 413, headers: [], body: utf8(`The body may have at most ${bodyBytesMax} bytes.`) };
   }
-  const webRequest = new Request(`${scheme}://${request.header("host")}${request.target}`, {
+  const webRequest = new Request(request.origin() + request.target, {
     method: request.method,
     headers: headersOf(request.lines),
     signal: controller.signal,

@@ -25,15 +25,17 @@ export class IncomingRequest implements DirectRequest {
   /** The bytes of the body if they all came with the head. */
   #body: Bytes | RequestBody;
   readonly account: Client["account"];
+  readonly #isSecure: boolean;
   #reservedBytes = 0;
   #gone = false;
   #cancel: CancelSource | undefined;
 
-  constructor(head: RequestHead, { address, account }: Client, body: Bytes | RequestBody) {
+  constructor(head: RequestHead, { address, account, isSecure = false }: Client, body: Bytes | RequestBody) {
     this.method = head.method;
     this.target = head.target;
     this.from = address;
     this.account = account;
+    this.#isSecure = isSecure;
     this.close = head.close;
     this.isOld = head.isOld;
     this.lines = head.lines;
@@ -46,6 +48,10 @@ export class IncomingRequest implements DirectRequest {
       if (this.#gone) this.#cancel.abort(clientGoneError);
     }
     return this.#cancel;
+  }
+
+  origin(): string {
+    return `${this.#isSecure ? "https" : "http"}://${this.header("host") ?? "localhost"}`;
   }
 
   header(name: string): string | undefined {
