@@ -128,10 +128,16 @@ export function messageOf(error: unknown): string {
 function nestedMessageOf(error: unknown, levelsLeft: number): string {
   if (!isError(error)) return String(error);
 
-  const nested = levelsLeft > 0 ? reasonsOf(error) : [];
+  const nested = levelsLeft > 0 ? reasonsOf(error).filter(hasText) : [];
+  if (nested.length === 0) return error.message;
+
   const reasons = new Set(nested.map((reason) => nestedMessageOf(reason, levelsLeft - 1)));
-  const added = [...reasons].filter((reason) => !error.message.includes(reason)).join("; ");
+  const added = [...reasons].filter((reason) => !String(error.message).includes(reason)).join("; ");
   return [error.message, added].filter(Boolean).join(": ");
+}
+
+function hasText(reason: unknown): boolean {
+  return isError(reason) || typeof reason === "string";
 }
 
 function reasonsOf(error: Error): readonly unknown[] {
@@ -139,7 +145,7 @@ function reasonsOf(error: Error): readonly unknown[] {
   if (error.name === "AggregateError" && Array.isArray(errors)) return errors.slice(0, aggregatedErrorsMax);
 
   const needsCause = error.message === "" || error.name === "TypeError";
-  return needsCause && error.cause !== undefined ? [error.cause] : [];
+  return needsCause ? [error.cause] : [];
 }
 
 /**

@@ -73,11 +73,15 @@ export function unwrapBlocks(value: HclValue): HclValue {
 function groupByLabel(blocks: readonly HclObject[]): HclObject {
   const groups = new Map<string, HclValue[]>();
   for (const [label, inner] of blocks.flatMap((block) => Object.entries(block))) {
+    const isFirst = !groups.has(label);
     const group = groups.get(label) ?? blockList([]);
     groups.set(label, group);
     for (const block of [inner].flat()) group.push(block);
-    // The blocks have a further label.
-    if (Array.isArray(inner) && labelledLists.has(inner)) labelledLists.add(group);
+
+    // A group is grouped again only if all of its blocks have a further label.
+    const hasFurtherLabel = Array.isArray(inner) && labelledLists.has(inner);
+    if (!hasFurtherLabel) labelledLists.delete(group);
+    else if (isFirst) labelledLists.add(group);
   }
   return Object.fromEntries(groups);
 }

@@ -117,11 +117,10 @@ function isAddress(item: unknown): item is string {
   return Number(port) >= 1 && Number(port) <= 65_535 && (ip === undefined || parseSocketIp(ip) !== undefined);
 }
 
-/** `fetch` gives its reason only in the cause. A plugin may throw something that has no text. */
+/** A plugin may throw something that has no text. */
 function textOf(error: unknown): string {
   try {
-    const cause = error instanceof TypeError && error.cause !== undefined ? `: ${messageOf(error.cause)}` : "";
-    return `${messageOf(error)}${cause}`.slice(0, 16 * errorLengthMax);
+    return messageOf(error).slice(0, 16 * errorLengthMax);
   } catch {
     return "it threw a value that cannot be shown";
   }

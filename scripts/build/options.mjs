@@ -21,7 +21,7 @@ export const common = {
 };
 
 /** The files that only export names of other files, for plugins. */
-const barrel = /[\\/](?:(?:agent|http)[\\/](?:internal|extension)|plugin[\\/]mod)\.ts$/;
+const barrel = /[\\/](?:(?:agent|http)[\\/]extension|plugin[\\/]mod)\.ts$/;
 
 /**
  * An esbuild plugin that gives each importer a copy of a barrel file, with only the statements that

@@ -267,6 +267,7 @@ describe("the shape of a plugin's settings", () => {
     ['repo "app" { n = 1 } repo "web" { n = 2 }', { repo: { app: { n: 1 }, web: { n: 2 } } }],
     ['repo "git" "app" { n = 1 } repo "git" "web" { n = 2 }', { repo: { git: { app: { n: 1 }, web: { n: 2 } } } }],
     ['repo "app" { n = 1 } repo "app" { n = 2 }', { repo: { app: [{ n: 1 }, { n: 2 }] } }],
+    ['repo "a" { n = [1] } repo "a" "b" { n = 2 }', { repo: { a: [{ n: [1] }, { b: { n: 2 } }] } }],
     ["repo { n = 1 } repo { n = 2 }", { repo: [{ n: 1 }, { n: 2 }] }],
   ] as const)
     it(`the settings ${source} reach a plugin as ${JSON.stringify(expected)}`, () => {

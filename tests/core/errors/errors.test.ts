@@ -15,6 +15,7 @@ describe("messageOf", () => {
     ["an AggregateError without a message", refusedTwice, "refused by a; refused by b"],
     ["a failed fetch", new TypeError("fetch failed", { cause: refusedTwice }), "fetch failed: refused by a; refused by b"],
     ["an error that already quotes its cause", new TypeError("no URL: a b", { cause: "a b" }), "no URL: a b"],
+    ["an error whose cause has no text", new TypeError("odd", { cause: Object.create(null) }), "odd"],
     ["an error that is its own cause", circular, "again"],
     ["a thrown value that is not an Error", 7, "7"],
   ];

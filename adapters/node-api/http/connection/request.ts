@@ -51,7 +51,7 @@ export class IncomingRequest implements DirectRequest {
   }
 
   origin(): string {
-    return `${this.#isSecure ? "https" : "http"}://${this.header("host") ?? "localhost"}`;
+    return `${this.#isSecure ? "https" : "http"}://${this.header("host") || "localhost"}`;
   }
 
   header(name: string): string | undefined {
