@@ -132,8 +132,11 @@ function nestedMessageOf(error: unknown, levelsLeft: number): string {
   if (nested.length === 0) return error.message;
 
   const reasons = new Set(nested.map((reason) => nestedMessageOf(reason, levelsLeft - 1)));
-  const added = [...reasons].filter((reason) => !String(error.message).includes(reason)).join("; ");
-  return [error.message, added].filter(Boolean).join(": ");
+  const unmentioned = [...reasons].filter((reason) => !String(error.message).includes(reason));
+  if (unmentioned.length === 0) return error.message;
+
+  const details = unmentioned.join("; ");
+  return error.message ? `${error.message}: ${details}` : details;
 }
 
 function hasText(reason: unknown): boolean {

@@ -56,9 +56,12 @@ function blockList(blocks: HclValue[]): HclValue[] {
 }
 
 /**
- * Returns a part of {@link parseHcl}'s result as its author would have written it in JSON: a single
- * block is an object, and so is any number of labelled blocks, by their labels. Repeated blocks
- * without different labels, and lists in brackets of any length, stay lists.
+ * Returns a part of {@link parseHcl}'s result as its author would have written it in JSON.
+ *
+ * - A single block becomes an object.
+ * - Labelled blocks become one object, whose keys are their labels.
+ * - Blocks that repeat without a label, or with the same one, stay a list.
+ * - A list in brackets stays a list, whatever its length.
  */
 export function unwrapBlocks(value: HclValue): HclValue {
   if (typeof value !== "object" || value === null) return value;
@@ -71,19 +74,21 @@ export function unwrapBlocks(value: HclValue): HclValue {
 }
 
 function groupByLabel(blocks: readonly HclObject[]): HclObject {
-  const groups = new Map<string, HclValue[]>();
-  for (const [label, inner] of blocks.flatMap((block) => Object.entries(block))) {
-    const isFirst = !groups.has(label);
-    const group = groups.get(label) ?? blockList([]);
-    groups.set(label, group);
-    for (const block of [inner].flat()) group.push(block);
-
-    // A group is grouped again only if all of its blocks have a further label.
-    const hasFurtherLabel = Array.isArray(inner) && labelledLists.has(inner);
-    if (!hasFurtherLabel) labelledLists.delete(group);
-    else if (isFirst) labelledLists.add(group);
+  const bodiesByLabel = new Map<string, HclValue[]>();
+  for (const [label, body] of blocks.flatMap((block) => Object.entries(block))) {
+    const bodies = bodiesByLabel.get(label) ?? [];
+    bodies.push(body);
+    bodiesByLabel.set(label, bodies);
   }
-  return Object.fromEntries(groups);
+
+  return Object.fromEntries([...bodiesByLabel].map(([label, bodies]) => [label, joinBlockLists(bodies)]));
+}
+
+/** The result counts as labelled only if all blocks have a further label. */
+function joinBlockLists(lists: readonly HclValue[]): HclValue[] {
+  const joined = blockList(lists.flat());
+  if (lists.every((list) => Array.isArray(list) && labelledLists.has(list))) labelledLists.add(joined);
+  return joined;
 }
 
 function jsonObject(text: string): HclObject {

@@ -67,8 +67,9 @@ export class FileSink {
 /** True for the events that a caller without any permission could cause. */
 function needsNoPermission({ outcome, isAnonymous, errorCode, status = 0, targets }: AuditEvent): boolean {
   if (outcome === "denied") return true;
-  if (outcome === "success" && targets.some(isUnnamedQuery)) return true;
   if (outcome === "success") {
+    if (targets.some(isUnnamedQuery)) return true;
+
     // Anybody may destroy a session that does not exist, and a client agent cannot tell if it did.
     const mayHaveChangedNothing = targets.every(({ kind, action }) => kind === "session" && action === "delete");
     return isAnonymous && mayHaveChangedNothing;

@@ -632,8 +632,9 @@ export class AntiEntropy {
     if (denial !== undefined) return denial;
     if (!command.skipNodeUpdate) this.#warnings.onNodeWritten();
     if (service !== undefined) this.#warnings.onInSync("service", service.id);
+    const isAgentToken = token === this.#tokenOf(undefined);
     for (const entry of checks) {
-      const isFallback = token === this.#tokenOf(undefined) && token !== this.#tokenOf(entry);
+      const isFallback = isAgentToken && token !== this.#tokenOf(entry);
       this.#warnings.onCheckSent(entry.check.checkId, isFallback ? "agent" : "registrant");
       this.#warnings.onInSync("check", entry.check.checkId);
     }

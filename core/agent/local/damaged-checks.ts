@@ -118,7 +118,7 @@ export class DamagedChecks {
 
   /**
    * At the next start, a file whose service is gone would make all other services critical. Returns
-   * the files that it moves.
+   * the files that no service claims.
    */
   #moveAsideIfUnclaimed(files: readonly string[]): readonly string[] {
     const unclaimed = this.#unclaimed(files);

@@ -89,6 +89,7 @@ export function createLocalPersistence(options: LocalPersistenceOptions): LocalP
     damagedCheckFiles: () => [...checks.damaged],
     moveDamagedCheckFile: (name) => checks.moveAside(name),
     hasDamagedServiceFile: () => services.damaged.size > 0,
+    // Testing the size first saves a hash for each registration.
     isServiceFileDamaged: (id) => services.damaged.size > 0 && services.damaged.has(services.nameOf(id)),
     checkFileNames: (id) => checks.namesOf(id),
     ttlStates: () => states.readAll(parseTtlStateFile),

@@ -353,7 +353,7 @@ export class Registrations implements LocalApi {
     if (isNew) this.#admit(sizeOf(definition));
     this.#addCheck(definition);
     const replacesDamaged = this.#damagedChecks?.onCheckSaved(definition.id);
-    // An undo would delete the damaged file, which keeps the service critical after a restart.
+    // An undo would delete the damaged file, and the service would be healthy after a restart.
     if (isNew && !replacesDamaged) files.onFailure((undone) => this.#deregisterCheck(undone, definition.id));
     this.#saveCheck(files, definition);
   }

@@ -27,11 +27,14 @@ async function listWarnings(agent: AgentApi, request: HttpRequest): Promise<Http
     // The same permission shows these causes in the log, through /v1/agent/monitor.
     agent.acl.demand(await callerOf(agent, request), { ...agentRead, name: agent.config.nodeName });
   } catch (error) {
-    const shown = withoutDetails(agent.warnings.list());
     // A server that has started a second cluster by mistake knows no token at all.
-    if (isAclNotBootstrappedError(error) && shown.length > 0) return reply(shown);
+    if (isAclNotBootstrappedError(error)) {
+      const shown = withoutDetails(agent.warnings.list());
+      if (shown.length > 0) return reply(shown);
+    }
+
     if (!isUncheckedTokenError(error)) throw error;
-    return reply(shown, ["X-Consul-Results-Filtered-By-Acls", "true"]);
+    return reply(withoutDetails(agent.warnings.list()), ["X-Consul-Results-Filtered-By-Acls", "true"]);
   }
   return reply(agent.warnings.list());
 }
@@ -42,9 +45,8 @@ async function listWarnings(agent: AgentApi, request: HttpRequest): Promise<Http
  * warnings, and of those that can cause the lack of a leader.
  */
 function withoutDetails(warnings: readonly Warning[]): readonly Warning[] {
-  const shown = warnings.filter(
-    ({ code, severity }) => (severity === "critical" || isCausedBy(noLeader, { code })) && !isPluginCode(code),
-  );
+  const builtIn = warnings.filter(({ code }) => !isPluginCode(code));
+  const shown = builtIn.filter(({ code, severity }) => severity === "critical" || isCausedBy(noLeader, { code }));
   const byCode = new Map(shown.map((warning) => [warning.code, { ...warning, subject: "", cause: "" }]));
   return [...byCode.values()];
 }
