@@ -53,7 +53,13 @@ export {
 
 // Providers for auto-join.
 
-export type { DiscoveryContext, DiscoveryKey, DiscoveryOptions, DiscoveryProvider } from "../../core/plugin/discovery.ts";
+export type {
+  DiscoveryContext,
+  DiscoveryKey,
+  DiscoveryOptions,
+  DiscoveryProvider,
+  DiscoveryWatchContext,
+} from "../../core/plugin/discovery.ts";
 
 // DNS zones.
 

@@ -47,6 +47,7 @@ import { addressSources, auditListeners, type ExtensionPoint, gaugeEmitters, met
 import { memberCallHandlers } from "../plugin/server.ts";
 import { pauseAwareClock } from "../ports/clock.ts";
 import type { Clock, Logger, LogLevel, MetricListener, Runtime, Storage } from "../ports/mod.ts";
+import type { MemberEventKind } from "../serf/members.ts";
 import { withTimeout } from "../time/with-timeout.ts";
 import { AgentTls } from "../tls/tls.ts";
 import type { Millis } from "../types/ids.ts";
@@ -83,6 +84,8 @@ import type { createServer } from "./server/server.ts";
 import { AgentStore } from "./store.ts";
 import { AgentTokens } from "./tokens.ts";
 import { WarningReporter } from "./warning-reporter.ts";
+
+const memberHooks = { join: "memberJoined", update: "memberUpdated", failed: "memberFailed", leave: "memberLeft" } as const;
 
 export interface AgentDependencies {
   readonly runtime: Runtime;
@@ -616,7 +619,7 @@ export class Agent implements AgentApi {
       warnings: this.warnings,
       denials: new DenialLog(this.#dependencies.runtime.clock),
       logger: this.#logger,
-      onMember: (member) => this.#onMember(member),
+      onMember: (member, change) => this.#onMember(member, change),
       onUserEvent: (payload, time) => events.receive(payload, time),
       onCall: (request, callerAddress) => this.#onCall(request, callerAddress),
       onDirectMessage: (from, payload) => this.clusterWarnings.receive(from, payload),
@@ -740,16 +743,16 @@ export class Agent implements AgentApi {
     return handler?.(request, callerAddress) ?? emptyBytes;
   }
 
-  #onMember(member: Member): void {
+  #onMember(member: Member, change: MemberEventKind): void {
     // This also covers `consul join`, at this agent or at another one.
     if (member.status === "alive" && member.name !== this.#config.nodeName) {
       this.clusterWarnings.onJoined();
       this.#dependencies.onJoined?.();
     }
     if (member.status === "failed") this.clusterWarnings.onMemberFailed();
-    if (member.status === "alive") this.hooks.notify("memberJoined", member);
-    else if (member.status === "failed") this.hooks.notify("memberFailed", member);
-    else if (member.status === "left") this.hooks.notify("memberLeft", member);
+
+    // A member that is reaped has already been reported as failed or left.
+    if (change !== "reap") this.hooks.notify(memberHooks[change], member);
   }
 
   #nodeInfo() {

@@ -21,6 +21,7 @@ import type { InternalContext } from "../plugin/plugin.ts";
 import type { ClientContext, Rpc, ServerContext } from "../plugin/rpc.ts";
 import type { RpcMethod } from "../plugin/server.ts";
 import type { Logger, Runtime, Storage } from "../ports/mod.ts";
+import type { MemberEventKind } from "../serf/members.ts";
 import type { AgentTls } from "../tls/tls.ts";
 import type { StringMap } from "../types/json.ts";
 import type { Bytes } from "../values/bytes.ts";
@@ -109,7 +110,7 @@ export interface RoleOptions {
   readonly logger: Logger;
   readonly extensions: InternalContext<unknown>["extensions"];
   /** Called when a member of the LAN pool joins, leaves, fails or changes. */
-  readonly onMember: (member: Member) => void;
+  readonly onMember: (member: Member, change: MemberEventKind) => void;
   /** Called for a user event from the LAN pool. `time` is its Lamport time. */
   readonly onUserEvent: (payload: Bytes, time: number) => void;
   readonly onCall: (request: Bytes, callerAddress: string) => Promise<Bytes>;

@@ -6,8 +6,8 @@ import type { EpochMillis } from "../types/ids.ts";
 export interface AutoJoinSource {
   /** Resolves with at least one address, or rejects, within a bounded time. */
   find(cancel: Cancel): Promise<readonly string[]>;
-  /** Calls `changed` whenever `find` may have a new result, until it is cancelled. Never throws. */
-  watch(changed: () => void, cancel: Cancel): void;
+  /** Calls `onChange` whenever `find` may have a new result, until it is cancelled. Never throws. */
+  watch(onChange: () => void, cancel: Cancel): void;
 }
 
 export type AutoJoinSourceFactory = (entry: string, pool: "lan" | "wan") => AutoJoinSource;

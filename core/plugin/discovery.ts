@@ -6,7 +6,7 @@ import type { PluginLogger } from "./logger.ts";
 import type { ExtensionPoint } from "./plugin.ts";
 
 /** Turns an entry `provider=NAME key=value …` of `retry_join` into the addresses of agents. */
-export interface DiscoveryProvider<Context = DiscoveryContext> {
+export interface DiscoveryProvider {
   /** The NAME in `provider=NAME`. */
   readonly name: string;
   /** For `consul discover NAME`. The first line says what the provider finds. */
@@ -16,15 +16,19 @@ export interface DiscoveryProvider<Context = DiscoveryContext> {
   /**
    * Returns addresses such as "10.0.0.1", "db.example.com:8301" or "[fd00::1]:8301". It is called
    * again for each retry. An error and an empty list are failures. `signal` is aborted after 30 s,
-   * and when the agent stops.
+   * and when the agent stops. It is the second argument, because most providers need nothing else.
    */
-  discover(options: DiscoveryOptions, signal: AbortSignal, context: Context): readonly string[] | Promise<readonly string[]>;
+  discover(
+    options: DiscoveryOptions,
+    signal: AbortSignal,
+    context: DiscoveryContext,
+  ): readonly string[] | Promise<readonly string[]>;
   /**
-   * Called in an agent before the first `discover`. Calls `changed` whenever `discover` may have a
+   * Called in an agent before the first `discover`. Calls `onChange` whenever `discover` may have a
    * new result, until `signal` is aborted. It may also announce this agent to others. If it throws
    * or rejects, its signal is aborted, and it is called again later.
    */
-  watch?(options: DiscoveryOptions, changed: () => void, signal: AbortSignal, context: Context): void | Promise<void>;
+  watch?(options: DiscoveryOptions, context: DiscoveryWatchContext): void | Promise<void>;
 }
 
 /** Declares one `key=value` of a provider's entries. A wrong entry fails with `config-invalid`. */
@@ -37,19 +41,19 @@ export interface DiscoveryKey {
   readonly default?: string;
   /** The only values that the key takes. */
   readonly oneOf?: readonly string[];
-  /** Its value holds an address, so templates such as `{{ GetPrivateIP }}` are filled in. */
-  readonly isAddress?: boolean;
+  /** Whether templates such as `{{ GetPrivateIP }}` in its value are filled in. Default: false. */
+  readonly address?: boolean;
   /** Its value is removed from errors. Default: true for a key that is named like a secret. */
   readonly secret?: boolean;
 }
 
-/** All keys but `provider`, with their defaults. A key with an empty value counts as absent. */
+/**
+ * All keys but `provider`, with their defaults. A key with an empty value counts as absent. All
+ * calls for one entry get the same object, so it can be the key of a WeakMap.
+ */
 export type DiscoveryOptions = Readonly<Record<string, string | undefined>>;
 
-/**
- * The environment of a provider. All calls for one entry get the same object, so it can be the key
- * of a WeakMap.
- */
+/** The environment of a provider. */
 export interface DiscoveryContext {
   /** Writes to the agent's log. Do not log an entry's credentials. */
   readonly logger: PluginLogger;
@@ -62,13 +66,32 @@ export interface DiscoveryContext {
   readonly gossipAddress: string | undefined;
 }
 
+/** The second argument of `DiscoveryProvider.watch`. */
+export interface DiscoveryWatchContext extends DiscoveryContext {
+  /** Aborted when the agent stops, and when `watch` has thrown or rejected. */
+  readonly signal: AbortSignal;
+  /** Makes the agent call `discover` again. The agent limits the rate of those calls. */
+  onChange(): void;
+}
+
 /** A provider as the plugin "auto-join" calls it. */
-export interface InternalDiscoveryProvider extends DiscoveryProvider<InternalDiscoveryContext> {
+export interface InternalDiscoveryProvider extends Pick<DiscoveryProvider, "name" | "help" | "keys"> {
+  /** Like {@link DiscoveryProvider.discover}. */
+  discover(
+    options: DiscoveryOptions,
+    signal: AbortSignal,
+    context: InternalDiscoveryContext,
+  ): readonly string[] | Promise<readonly string[]>;
+  /** Like {@link DiscoveryProvider.watch}. */
+  watch?(
+    options: DiscoveryOptions,
+    context: InternalDiscoveryContext & Pick<DiscoveryWatchContext, "signal" | "onChange">,
+  ): void | Promise<void>;
   /** Receives the message of each failure, without secrets. */
   onError?(message: string): void;
 }
 
-/** The environment of a built-in provider. All calls for one entry get the same object. */
+/** The environment of a built-in provider. */
 export interface InternalDiscoveryContext {
   /** The ports with which the provider reaches its source, such as `httpClient` and `host`. */
   readonly runtime: Runtime;

@@ -14,8 +14,10 @@ export interface HookTypes {
    * All listeners are called. If one throws, the error is logged and the others are still called.
    */
   notify: {
-    /** A member of this datacenter has joined or come back, or its tags have changed. */
+    /** A member of this datacenter has joined or come back. */
     memberJoined: Member;
+    /** The tags of a member of this datacenter have changed. */
+    memberUpdated: Member;
     /** Gossip has declared a member of this datacenter failed. */
     memberFailed: Member;
     /** A member has left this datacenter. */

@@ -118,17 +118,17 @@ export const memberCallHandlers: ExtensionPoint<(request: Bytes, callerAddress: 
  */
 export interface SnapshotTarget {
   /** The names that begin with `prefix`, in any order. */
-  list(prefix: string, signal: AbortSignal): Promise<readonly string[]>;
+  list(prefix: string, context: { readonly signal: AbortSignal }): Promise<readonly string[]>;
   /**
    * Creates or replaces a file, wholly or not at all: if `content` throws, nothing may be stored.
    * Resolves when it is durable. `content` is as large as the state, so it must not be collected.
    * It can be read once, and throws if no piece is taken for a minute.
    */
-  write(name: string, content: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void>;
+  write(name: string, content: AsyncIterable<Uint8Array>, context: { readonly signal: AbortSignal }): Promise<void>;
   /** Yields what is stored, and not a copy from a cache: the schedule verifies this. */
-  read(name: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
+  read(name: string, context: { readonly signal: AbortSignal }): AsyncIterable<Uint8Array>;
   /** Deletes a file. If the target must retain it, reject with an error of `code` "rejected". */
-  remove(name: string, signal: AbortSignal): Promise<void>;
+  remove(name: string, context: { readonly signal: AbortSignal }): Promise<void>;
 }
 
 /** Opens the {@link SnapshotTarget}s of one URL scheme. */

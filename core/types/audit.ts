@@ -11,8 +11,12 @@ export interface AuditEvent {
   readonly duration: number;
   /** "http" for the HTTP API, and "rpc" or "grpc" for the server port. */
   readonly protocol: "http" | "rpc" | "grpc";
-  /** The peer of the connection as "ip:port", or else "unix-socket" or "in-process". */
+  /** How the request arrived. "in-process" stands for a plugin or an embedding program. */
+  readonly transport: "tcp" | "unix-socket" | "in-process";
+  /** The IP address of the connection's peer, or "" unless the transport is "tcp". */
   readonly remoteAddress: string;
+  /** The port of the connection's peer, or 0 unless the transport is "tcp". */
+  readonly remotePort: number;
   /** The members of the cluster that advertise this IP address. Empty if there is none. */
   readonly remoteNodes: readonly string[];
   /** The header `User-Agent` of an HTTP request. */

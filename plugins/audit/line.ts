@@ -28,7 +28,7 @@ export function formatLine(event: AuditEvent, node: Pick<LocalNode, "name" | "da
         endpoint: event.path,
         datacenter: event.datacenter ?? node.datacenter,
         targets: targets.length > 0 ? targets : undefined,
-        remote_addr: event.remoteAddress,
+        remote_addr: peerOf(event),
         remote_nodes: remoteNodes.length > 0 ? remoteNodes : undefined,
         user_agent: event.userAgent,
       },
@@ -42,6 +42,11 @@ export function formatLine(event: AuditEvent, node: Pick<LocalNode, "name" | "da
     },
   };
   return `${JSON.stringify(entry).replace(unsafeCharacters, escapeCharacter)}\n`;
+}
+
+function peerOf({ transport, remoteAddress, remotePort }: AuditEvent): string {
+  if (transport !== "tcp") return transport;
+  return remoteAddress.includes(":") ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`;
 }
 
 function timestampOf(time: number): string {

@@ -20,7 +20,7 @@ export function resolveProviderOptions(
     if (value === undefined) continue;
     if (key.oneOf?.includes(value) === false) throw invalid(`${name} must be one of ${key.oneOf.join(", ")}`);
     const errors: string[] = [];
-    options[name] = key.isAddress === true && host !== undefined ? expandEmbeddedAddress(name, value, host, errors) : value;
+    options[name] = key.address === true && host !== undefined ? expandEmbeddedAddress(name, value, host, errors) : value;
     if (errors.length > 0) throw invalid(errors.join("; "));
   }
   return options;

@@ -15,7 +15,7 @@ const dnsPort = 53;
 
 export const dnsServerOption: DiscoveryKey = {
   help: "The DNS server to ask, as HOST or HOST:PORT. Default: those of this machine.",
-  isAddress: true,
+  address: true,
 };
 
 /** With a `server`, the machine's hosts file and search domains play no part. */

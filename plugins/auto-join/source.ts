@@ -52,14 +52,14 @@ export function openJoinAddressSource(
         throw new AgentError("rejected", { message });
       }
     },
-    async watch(changed, cancel) {
+    async watch(onChange, cancel) {
       const { provider, options = {} } = (await usable) ?? {};
       const backoff = new Backoff({ min: watchAgainMin, max: watchAgainMax });
       while (provider?.watch !== undefined && !cancel.aborted) {
         const delay = backoff.next();
         const { signal, abort } = linkedTo(cancel);
         try {
-          return await provider.watch(options, changed, signal, context);
+          return await provider.watch(options, { ...context, signal, onChange });
         } catch (error) {
           abort();
           if (cancel.aborted) return;

@@ -1,5 +1,6 @@
 /** Calls the zones that plugins have added, within limits on time and concurrency. */
 
+import { unmapIpv4 } from "../../core/limits/client-network.ts";
 import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
 import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import type { Clock, Logger, Metrics } from "../../core/ports/mod.ts";
@@ -73,7 +74,7 @@ export class PluginZones {
     const query = { name: question.labels.join("."), type: recordTypeName(question.type) };
     const controller = new AbortController();
     try {
-      const result = extension.resolve({ ...query }, { signal: controller.signal, remoteAddress: question.host });
+      const result = extension.resolve({ ...query }, { signal: controller.signal, remoteAddress: unmapIpv4(question.host) });
       const given = await withTimeout(this.#ports.clock, resolveTimeout, Promise.resolve(result));
       if (given === undefined) return "missing";
 

@@ -1,7 +1,9 @@
 /** Runs the Hono middleware of plugins, and converts requests for the plugins' handlers. */
+
 import { Hono, type MiddlewareHandler } from "hono";
 import { messageOf } from "../../core/errors/errors.ts";
 import { escapePath } from "../../core/go/url.ts";
+import { unmapIpv4 } from "../../core/limits/client-network.ts";
 import type { ExtensionPoint } from "../../core/plugin/plugin.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
 import type { Bytes } from "../../core/values/bytes.ts";
@@ -105,7 +107,7 @@ export function withMiddleware(context: ApiContext, api: Api, given: readonly Ht
   const run = async (exchange: Exchange): Promise<HttpReply> => {
     const { request, path } = exchange;
     const read = () => (exchange.body ??= request.body(bodyBytesMax));
-    const bindings = { remoteAddress: request.from.host, [exchangeKey]: exchange };
+    const bindings = { remoteAddress: unmapIpv4(request.from.host), [exchangeKey]: exchange };
     const returned = await fetchFrom(request, path, read, (converted) => hono.fetch(converted, bindings));
     const { inner, response = returned } = exchange;
     const reply = await fromResponse(response, true);

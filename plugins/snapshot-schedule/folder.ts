@@ -13,11 +13,11 @@ export function folderTarget(host: Host, crypto: Crypto, folder: string): Snapsh
       await host.makeDirectory(folder);
       return (await host.readDirectory(folder)).filter((name) => name.startsWith(prefix));
     },
-    async write(name, content, cancel) {
+    async write(name, content, { signal }) {
       const temporary = pathOf(`${name}.${uuid(crypto)}.tmp`);
       try {
         await host.createFile(temporary, content, ownerOnly);
-        if (cancel.aborted) throw cancelledError();
+        if (signal.aborted) throw cancelledError();
         await host.renameFile(temporary, pathOf(name));
       } catch (error) {
         await discard(temporary);

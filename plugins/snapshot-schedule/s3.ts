@@ -58,27 +58,27 @@ export function s3Target(context: Context, { path, s3 }: Settings): SnapshotTarg
   const urlOf = (name: string): string => [base, ...[...folders, name].map(encodeURIComponent)].join("/");
   const call: Call = (request, cancel) => send(context, { ...s3, region }, request, cancel);
   return {
-    async list(prefix, cancel) {
+    async list(prefix, { signal }) {
       const names: string[] = [];
       const first = `${base}/?list-type=2&delimiter=%2F&prefix=${encodeURIComponent(keyOf(prefix))}`;
       for (let count = 0, url = first; count < pagesMax; count++) {
-        const { keys, next } = parsePage((await call({ method: "GET", url }, cancel)).body);
+        const { keys, next } = parsePage((await call({ method: "GET", url }, signal)).body);
         for (const key of keys) if (key.startsWith(keyOf(prefix))) names.push(key.slice(keyOf("").length));
         if (next === undefined) return names;
         url = `${first}&continuation-token=${encodeURIComponent(next)}`;
       }
       throw new AgentError("too-large", { message: `the list of ${path} has more than ${pagesMax} pages` });
     },
-    write: (name, content, cancel) =>
-      upload({ context, call, url: urlOf(name), encryption: encryptionHeaders(s3) }, content, cancel),
-    read: (name, cancel) =>
+    write: (name, content, { signal }) =>
+      upload({ context, call, url: urlOf(name), encryption: encryptionHeaders(s3) }, content, signal),
+    read: (name, { signal }) =>
       piecesWrittenBy((receive) =>
         call(
           { method: "GET", url: urlOf(name), timeout: dataRequestTimeMax, responseBytesMax: archiveBytesMax, receive },
-          cancel,
+          signal,
         ),
       ),
-    remove: async (name, cancel) => void (await call({ method: "DELETE", url: urlOf(name) }, cancel)),
+    remove: async (name, { signal }) => void (await call({ method: "DELETE", url: urlOf(name) }, signal)),
   };
 }
 

@@ -161,14 +161,14 @@ export class Schedule {
   async #attempt(start: EpochMillis, cancel: AbortSignal): Promise<void> {
     const { runtime, logger, last, open } = this.#options;
     const target = await open();
-    const names = [...new Set(await target.list(this.#prefix, cancel))].sort();
+    const names = [...new Set(await target.list(this.#prefix, { signal: cancel }))].sort();
     const cluster = await this.#clusterId(target, names, cancel);
     const name = this.#nameAt(start, cluster);
     // A leader that was killed while it wrote has left these, and they may fill the disk.
     for (const unfinished of this.#filesOf(cluster, names, /^\.[0-9a-f-]{36}\.tmp$/))
-      await target.remove(unfinished, cancel).catch(() => undefined);
+      await target.remove(unfinished, { signal: cancel }).catch(() => undefined);
     // An earlier leader may have stored this snapshot, and ended before it told anybody.
-    const isStored = names.includes(name) && (await this.#isCurrent(target.read(name, cancel), start));
+    const isStored = names.includes(name) && (await this.#isCurrent(target.read(name, { signal: cancel }), start));
     const at = isStored ? start : Math.max(start, Math.floor(runtime.clock.wall()));
     if (!isStored) await this.#store(target, name, cancel);
     await this.#confirmLeadership(cancel);
@@ -187,7 +187,7 @@ export class Schedule {
       const now = this.#nameAt(runtime.clock.wall(), known);
       const unknown = this.#filesOf(known, names).findLast((name) => name > (success?.name ?? "") && name <= now);
       if (unknown === undefined) return known;
-      const { meta } = await verifySnapshotFile(this.#options.runtime, target.read(unknown, cancel));
+      const { meta } = await verifySnapshotFile(this.#options.runtime, target.read(unknown, { signal: cancel }));
       if (!this.#areOthers(meta?.servers)) return known;
       logger.log("warn", "other servers save snapshots with the ID of this cluster; taking a new ID", { name: unknown });
     }
@@ -226,15 +226,15 @@ export class Schedule {
     const { snapshots } = this.#options.server;
     if (snapshots === undefined) throw new AgentError("not-supported", { message: "this runtime cannot compress a snapshot" });
     const saved = await snapshots.save({ stale: false, cancel });
-    await target.write(name, this.#whileLeading(saved.content, cancel), cancel).finally(() => saved.release());
-    const { meta, error: damage } = await verifySnapshotFile(this.#options.runtime, target.read(name, cancel));
+    await target.write(name, this.#whileLeading(saved.content, cancel), { signal: cancel }).finally(() => saved.release());
+    const { meta, error: damage } = await verifySnapshotFile(this.#options.runtime, target.read(name, { signal: cancel }));
     // Both have listed the target before either wrote. The next attempt takes a new ID.
     if (this.#areOthers(meta?.servers))
       throw new AgentError("storage-failed", { message: `a copy of this cluster has replaced ${name}` });
     if (damage === undefined) return;
     // A damaged file must not count among those that are retained.
     await this.#confirmLeadership(cancel);
-    const kept = await target.remove(name, cancel).then(
+    const kept = await target.remove(name, { signal: cancel }).then(
       () => "",
       (error: unknown) => `. It was not removed: ${messageOf(error)}`,
     );
@@ -265,7 +265,7 @@ export class Schedule {
     const errors: unknown[] = [];
     for (const name of older.slice(0, Math.max(0, older.length - (settings.retain - 1)))) {
       if (cancel.aborted) throw cancelledError();
-      await target.remove(name, cancel).catch((error: unknown) => errors.push(error));
+      await target.remove(name, { signal: cancel }).catch((error: unknown) => errors.push(error));
       if (errors.length >= removalFailuresMax) break;
     }
     const cause = errors.find((error) => !hasErrorCode(error, "rejected"));

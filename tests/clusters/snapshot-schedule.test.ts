@@ -180,9 +180,9 @@ describe("scheduled snapshots in a folder", () => {
       return Object.assign(handle, { sync: async () => void synced.push(path) });
     });
     const target = folderTarget(host, crypto, join(top, "a/b"));
-    await target.list("", new AbortController().signal);
+    await target.list("", new AbortController());
     assert.deepEqual(synced, [join(top, "a"), top]);
-    await target.write("one.snap", piecesOf(new Uint8Array(1)), new AbortController().signal);
+    await target.write("one.snap", piecesOf(new Uint8Array(1)), new AbortController());
     assert.equal(synced.at(-1), join(top, "a/b"));
   });
 
@@ -289,9 +289,9 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
     });
     const target = s3Target({ runtime: createRuntime({}), extensions: () => [] }, settings as Settings);
     const file = randomBytes(11_000_000);
-    const cancel = new AbortController().signal;
-    await target.write("whole.snap", piecesOf(file), cancel);
-    assert.ok(equalBytes(await readWhole(target.read("whole.snap", cancel)), file));
+    const { signal } = new AbortController();
+    await target.write("whole.snap", piecesOf(file), { signal });
+    assert.ok(equalBytes(await readWhole(target.read("whole.snap", { signal })), file));
     const { headers } = await s3.fetch(`${bucket}/whole.snap`, { method: "HEAD" });
     assert.deepEqual(
       [headers.get("x-amz-object-lock-mode"), headers.get("x-amz-server-side-encryption")],
@@ -302,8 +302,8 @@ describe("scheduled snapshots in S3", { skip: "missing" in minio && minio.missin
       yield file;
       throw new Error("the leader was deposed");
     }
-    await assert.rejects(target.write("half.snap", failing(), cancel), /^Error: the leader was deposed$/);
-    assert.deepEqual(await target.list("", cancel), ["whole.snap"]);
+    await assert.rejects(target.write("half.snap", failing(), { signal }), /^Error: the leader was deposed$/);
+    assert.deepEqual(await target.list("", { signal }), ["whole.snap"]);
     assert.doesNotMatch(await (await s3.fetch(`${bucket}?uploads&prefix=half.snap`)).text(), /<UploadId>/);
   });
 

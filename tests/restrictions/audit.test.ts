@@ -407,7 +407,8 @@ describe("the audit events of a server and a client agent", () => {
   it("an audit event has the address and node of its connection, and the datacenter that its request names", async () => {
     const [atClient, atServer] = await eventsOf(() => manage(client, "PUT kv/a?dc=dc1"));
     assert.deepEqual([atClient?.datacenter, atClient?.status, atClient?.time], ["dc1", 200, cluster.clock.wall() - 1]);
-    assert.match(atServer?.remoteAddress ?? "", /^10\.0\.0\.2:\d+$/);
+    assert.deepEqual([atServer?.transport, atServer?.remoteAddress], ["tcp", "10.0.0.2"]);
+    assert.ok(atServer !== undefined && atServer.remotePort > 0);
     assert.deepEqual(atServer?.remoteNodes, ["client"]);
 
     const [elsewhere] = await eventsOf(() =>

@@ -57,11 +57,7 @@ describe("the files that an agent creates", () => {
 
   it("only its owner can read a snapshot that snapshot_schedule saves to a folder", async () => {
     const host = new FakeHost();
-    await folderTarget(host, runtime.crypto, "backups").write(
-      "a.snap",
-      splitIntoChunks(utf8("secret")),
-      new AbortController().signal,
-    );
+    await folderTarget(host, runtime.crypto, "backups").write("a.snap", splitIntoChunks(utf8("secret")), new AbortController());
     assert.deepEqual([...host.modes.values()], [0o600]);
   });
 });

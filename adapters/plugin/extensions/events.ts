@@ -6,8 +6,10 @@ import type { PluginScope } from "../support/scope.ts";
 
 /** The events of `PluginContext.on`, each with the value that its listeners receive. */
 export interface PluginEvents {
-  /** An agent of this datacenter has joined or come back, or its tags have changed. */
+  /** An agent of this datacenter has joined or come back. */
   memberJoined: ClusterMemberInfo;
+  /** The tags of an agent of this datacenter have changed. */
+  memberUpdated: ClusterMemberInfo;
   /** Gossip has declared an agent of this datacenter failed. */
   memberFailed: ClusterMemberInfo;
   /** An agent has left this datacenter gracefully. */
@@ -39,6 +41,7 @@ const copyMember = ({ name, address, port, tags }: Member): ClusterMemberInfo =>
 /** Each listener gets a copy, so that it cannot change the agent's state. */
 const converters: { readonly [Name in EventName]: (value: HookTypes["notify"][Name]) => PluginEvents[Name] } = {
   memberJoined: copyMember,
+  memberUpdated: copyMember,
   memberFailed: copyMember,
   memberLeft: copyMember,
   leaderChanged: ({ leader }) => ({ leader }),

@@ -1,6 +1,8 @@
 /** `addRoute`: serves a part of the HTTP API with a function or a Hono app. */
+
 import { aclResources, isNamedResource } from "../../../core/acl/authorizer.ts";
 import { AgentError, messageOf } from "../../../core/errors/errors.ts";
+import { unmapIpv4 } from "../../../core/limits/client-network.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import { listOf, nonEmpty, oneOf, parseFields, type Rules, rule, string, typeOf } from "../../../core/values/rules.ts";
 import { bodyBytesMax, toWebRequest } from "../../../plugins/http/hono.ts";
@@ -217,7 +219,7 @@ function createRouteContext({ internals }: PluginScope, request: HttpRequest, en
       return connection.client;
     },
     subpath: request.rest,
-    remoteAddress: request.from.host,
+    remoteAddress: unmapIpv4(request.from.host),
   };
 }
 

@@ -43,12 +43,13 @@ function guardTarget({ status, waitUntilRunning }: PluginScope, target: Snapshot
   }
 
   return {
-    list: (prefix, signal) => call(signal, async () => listOf(string)(await target.list(prefix, signal), "the result of list")),
-    write: (name, content, signal) => call(signal, () => target.write(name, content, signal)),
-    remove: (name, signal) => call(signal, () => target.remove(name, signal)),
-    async *read(name, signal) {
+    list: (prefix, { signal }) =>
+      call(signal, async () => listOf(string)(await target.list(prefix, { signal }), "the result of list")),
+    write: (name, content, { signal }) => call(signal, () => target.write(name, content, { signal })),
+    remove: (name, { signal }) => call(signal, () => target.remove(name, { signal })),
+    async *read(name, { signal }) {
       try {
-        for await (const chunk of await target.read(name, signal)) yield bytes(chunk, "each chunk that read yields");
+        for await (const chunk of await target.read(name, { signal })) yield bytes(chunk, "each chunk that read yields");
       } catch (error) {
         if (!signal.aborted) status.reportError(reason, error);
         throw error;

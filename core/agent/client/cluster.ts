@@ -18,6 +18,7 @@ import { leaderCall, peersCall } from "../../endpoints/status.ts";
 import { messageOf } from "../../errors/errors.ts";
 import { backoffDelay } from "../../limits/backoff.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
+import type { MemberEventKind } from "../../serf/members.ts";
 import type { Millis } from "../../types/ids.ts";
 import { gossipApi, type Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
@@ -34,7 +35,7 @@ export interface ClientClusterOptions {
 }
 
 export interface ClientClusterEvents {
-  readonly onMember: (member: Member) => void;
+  readonly onMember: (member: Member, change: MemberEventKind) => void;
   /** Called for a user event. `time` is its Lamport time. */
   readonly onUserEvent: (payload: Uint8Array, time: number) => void;
   /** Called when the leader changes. `leader` is its "ip:port", or undefined if there is none. */
@@ -99,7 +100,7 @@ export class ClientCluster {
   async start(events: ClientClusterEvents): Promise<void> {
     this.#events = events;
     await this.#options.members.start({
-      onMember: (member) => this.#onMember(member),
+      onMember: (member, change) => this.#onMember(member, change),
       onWanMember: () => {}, // clients are in no WAN pool
       onUserEvent: events.onUserEvent,
       onRestored: events.onFullSyncNeeded,
@@ -153,12 +154,12 @@ export class ClientCluster {
     await this.#options.members.stop();
   }
 
-  #onMember(member: Member): void {
+  #onMember(member: Member, change: MemberEventKind): void {
     // Only for servers: each poll goes through all members, and thousands may join at once.
     const server = serverOf(member, this.#options.config.datacenter);
     if (server !== undefined) this.#onServer();
     if (server?.reachable === false) this.#options.servers.store.views.serverFailed(server.name);
-    this.#events?.onMember(member);
+    this.#events?.onMember(member, change);
   }
 
   #onServer(): void {

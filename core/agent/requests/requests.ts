@@ -148,7 +148,7 @@ export class RequestMonitor implements RequestsApi {
     logger.log("warn", "Slow request", {
       operation: oneLine(path === undefined ? operation : `${operation} ${path}`, textLengthMax),
       duration: formatDuration(Math.round(duration)),
-      from: remoteAddressOf(from),
+      from: from?.host ? formatAddress(from) : transportOf(from),
       ...(nodes.length > 0 && { node: nodes.join(",") }),
       ...(token !== undefined && { accessor_id: token.accessorId }),
       ...(errorCode !== undefined && { error: errorCode }),
@@ -167,7 +167,9 @@ export class RequestMonitor implements RequestsApi {
       time,
       duration,
       protocol,
-      remoteAddress: remoteAddressOf(from),
+      transport: transportOf(from),
+      remoteAddress: from?.host ?? "",
+      remotePort: from?.port ?? 0,
       remoteNodes,
       userAgent: userAgent && cut(userAgent),
       isAnonymous: hasPublicSecret || (this.#options.hasAcls && token === undefined),
@@ -192,13 +194,13 @@ export class RequestMonitor implements RequestsApi {
   }
 }
 
-function sourceOf(from: Address | undefined): string {
+function transportOf(from: Address | undefined): AuditEvent["transport"] {
   if (from === undefined) return "in-process";
-  return from.host === "" ? "unix-socket" : from.host;
+  return from.host === "" ? "unix-socket" : "tcp";
 }
 
-function remoteAddressOf(from: Address | undefined): string {
-  return from?.host ? formatAddress(from) : sourceOf(from);
+function sourceOf(from: Address | undefined): string {
+  return from?.host || transportOf(from);
 }
 
 /** The handler's own code is more precise than one that follows from an HTTP status. */

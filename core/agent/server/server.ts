@@ -23,6 +23,7 @@ import type { ServerContext } from "../../plugin/rpc.ts";
 import { queryPrerequisites, restoreBlockers, rpcMethods, serverProtocols } from "../../plugin/server.ts";
 import { type Address, formatAddress, type Logger, parseAddress } from "../../ports/mod.ts";
 import type { RpcServer } from "../../rpc/server.ts";
+import type { MemberEventKind } from "../../serf/members.ts";
 import type { NodeId } from "../../types/ids.ts";
 import type { StringMap } from "../../types/json.ts";
 import { type Bytes, emptyBytes } from "../../values/bytes.ts";
@@ -137,7 +138,7 @@ class Server implements Role {
     const port = (await this.#listener?.start())?.port;
     await members.start(
       {
-        onMember: (member, change) => this.#onMember(member, change === "reap"),
+        onMember: (member, change) => this.#onMember(member, change),
         onWanMember: (member, change) => datacenters.onMember(change, member),
         onUserEvent: this.#options.onUserEvent,
         // The last leader may have ended before it could announce a restore.
@@ -378,14 +379,14 @@ class Server implements Role {
     };
   }
 
-  #onMember(member: Member, reaped: boolean): void {
+  #onMember(member: Member, change: MemberEventKind): void {
     const { bootstrap, leader } = this.#components;
-    this.#options.onMember(member);
+    this.#options.onMember(member, change);
     if (serverOf(member, this.#options.config.datacenter) !== undefined) {
       this.#connectServers();
       bootstrap.look();
     }
-    leader.onMember(member, reaped);
+    leader.onMember(member, change === "reap");
   }
 
   #onLeading(leading: boolean): void {

@@ -28,7 +28,7 @@ const renewPauseMin: Millis = 1000;
 const renewPauseMax: Millis = 300_000;
 const retryPauseMax: Millis = 30_000;
 
-const registering = new WeakMap<InternalDiscoveryContext, Promise<unknown>>();
+const registering = new WeakMap<DiscoveryOptions, Promise<unknown>>();
 
 export const provider: InternalDiscoveryProvider = {
   name: "atlas",
@@ -36,14 +36,14 @@ export const provider: InternalDiscoveryProvider = {
 An agent also registers itself. -atlas-join is short for this entry.`,
   keys: {
     infrastructure: { help: "A name such as me/infrastructure.", required: true },
-    endpoint: { help: "The URL of the rendezvous server. Default: ATLAS_ENDPOINT.", isAddress: true },
+    endpoint: { help: "The URL of the rendezvous server. Default: ATLAS_ENDPOINT.", address: true },
     token: { help: 'A token from "consul rendezvous token create". Default: ATLAS_TOKEN.', secret: true },
     datacenter: { help: "The datacenter to look in. Default: the agent's own, or dc1." },
     ca_file: { help: "The CA of the rendezvous server's certificate, in PEM. Default: those of the machine." },
   },
 
   async discover(options, cancel, context) {
-    await registering.get(context)?.catch(() => undefined); // `watch` reports the error
+    await registering.get(options)?.catch(() => undefined); // `watch` reports the error
     const datacenter = options["datacenter"] ?? context.agent?.config.datacenter ?? "dc1";
     const path = `/addresses?${new URLSearchParams({ pool: context.pool, datacenter })}`;
     const { addresses } = await call(options, context, { method: "GET", path, cancel });
@@ -51,13 +51,13 @@ An agent also registers itself. -atlas-join is short for this entry.`,
     return addresses;
   },
 
-  async watch(options, changed, cancel, context) {
-    const { agent, pool, logger, runtime } = context;
+  async watch(options, context) {
+    const { agent, pool, logger, runtime, onChange, signal: cancel } = context;
     if (agent === undefined) return;
     let failures = 0;
     for (let isFirst = true; !cancel.aborted; isFirst = false) {
       const response = call(options, context, { method: "PUT", path: "/lease", body: registrationOf(agent, pool), cancel });
-      registering.set(context, response);
+      registering.set(options, response);
       let delay = backoffDelay({ min: renewPauseMin, max: retryPauseMax }, failures);
       try {
         delay = renewPause(await response);
@@ -65,7 +65,7 @@ An agent also registers itself. -atlas-join is short for this entry.`,
         failures = 0;
         // Clusters that formed apart, while the rendezvous server was away, find each other this
         // way.
-        if (!isFirst) changed();
+        if (!isFirst) onChange();
       } catch (error) {
         if (failures++ === 0 && !cancel.aborted)
           logger.log("warn", "Cannot register at the rendezvous server, will retry", { error: messageOf(error) });

@@ -15,7 +15,7 @@ export const provider: InternalDiscoveryProvider = {
 
 By default it finds the servers of that Consul. For the WAN pool, WAN addresses are preferred.`,
   keys: {
-    address: { help: "The HTTP API, as HOST:PORT or as a URL.", required: true, isAddress: true },
+    address: { help: "The HTTP API, as HOST:PORT or as a URL.", required: true, address: true },
     service: { help: "The service whose instances are the agents.", default: serversService },
     tag: { help: "Only instances with this tag." },
     datacenter: { help: "Default: that of the agent at the address." },

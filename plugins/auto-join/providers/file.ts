@@ -16,7 +16,7 @@ It need not exist when the agent starts.`,
     return parseAddressList(await readBounded(runtime, path, listBytesMax));
   },
 
-  watch({ path = "" }, changed, signal, { runtime }) {
-    if (runtime.fileWatch !== undefined) signal.addEventListener("abort", runtime.fileWatch.follow([path], changed));
+  watch({ path = "" }, { signal, onChange, runtime }) {
+    if (runtime.fileWatch !== undefined) signal.addEventListener("abort", runtime.fileWatch.follow([path], onChange));
   },
 };

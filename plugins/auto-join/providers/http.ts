@@ -14,7 +14,7 @@ export const provider: InternalDiscoveryProvider = {
 The answer is a list such as ["10.0.0.1", "10.0.0.2:8301"]. For other shapes, name the field:
 field=servers.ip reads {"servers": [{"ip": "10.0.0.1"}, {"ip": "10.0.0.2"}]}.`,
   keys: {
-    url: { help: "The http:// or https:// URL to get.", required: true, isAddress: true },
+    url: { help: "The http:// or https:// URL to get.", required: true, address: true },
     field: { help: "The path to the addresses, with dots. A list on the way stands for all of its items." },
     ...credentialOptionKeys,
   },

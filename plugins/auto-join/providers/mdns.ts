@@ -57,8 +57,8 @@ Anybody on the LAN can answer, so set a gossip key on a network that you share.`
     throw new AgentError("not-found", { message });
   },
 
-  async watch(options, _changed, signal, context) {
-    const { runtime } = context;
+  async watch(options, context) {
+    const { runtime, signal } = context;
     const self = selfOf(context);
     if (self === undefined) return;
     const instance = { service: serviceOf(options), tags: tagsOf(context), address: self };

@@ -334,7 +334,7 @@ describe("the listeners and sinks of a plugin", () => {
     assert.deepEqual([zone.isAvailable(), status().errorCount], [false, 1]);
   });
 
-  it("an auto-join provider gets the same context in each call, with this agent's address in the pool", async () => {
+  it("an auto-join provider gets this agent's address in the pool, and none of its internals", async () => {
     const contexts: { readonly gossipAddress: string | undefined }[] = [];
     const record = (...args: unknown[]) => void contexts.push(args.at(-1) as never);
     const provider = adaptProvider({ name: "p", help: "H", keys: {} as never, discover: record as never, watch: record });
@@ -348,15 +348,17 @@ describe("the listeners and sinks of a plugin", () => {
     );
     const { signal } = new AbortController();
     for (const context of [lan!, wan!, command!]) await provider.discover({}, signal, context);
-    await provider.watch?.({}, nothing, signal, lan!);
+    const watchContext = { logger: silent, agent, pool: "lan", signal, onChange: nothing } as never;
+    await provider.watch?.({}, watchContext);
     assert.deepEqual(
       contexts.map(({ gossipAddress }) => gossipAddress),
       ["10.0.0.97:1", "10.0.0.97:2", undefined, "10.0.0.97:1"],
     );
-    assert.deepEqual([contexts[0] === contexts[3], provider.help, provider.keys], [true, "H", {}]);
+    assert.deepEqual(Object.keys(contexts[3]!), ["signal", "onChange", "logger", "pool", "gossipAddress"]);
+    assert.deepEqual([provider.help, provider.keys], ["H", {}]);
 
     const minimal = adaptProvider({ name: "p", discover: () => [] });
-    await minimal.watch?.({}, nothing, signal, lan!);
+    await minimal.watch?.({}, watchContext);
     minimal.onError?.("ignored");
     assert.ok(!("help" in minimal || "keys" in minimal));
   });
@@ -423,7 +425,7 @@ describe("the calls of a plugin's snapshot target", () => {
   }
   async function readAll(target: SnapshotTarget, signal: AbortSignal): Promise<Uint8Array[]> {
     const chunks = [];
-    for await (const chunk of target.read("n", signal)) chunks.push(chunk);
+    for await (const chunk of target.read("n", { signal })) chunks.push(chunk);
     return chunks;
   }
   const { signal } = new AbortController();
@@ -431,25 +433,25 @@ describe("the calls of a plugin's snapshot target", () => {
   it("a snapshot target gets each call while its plugin runs, and none afterwards", async () => {
     const calls: string[] = [];
     const { target, stop } = await targetOf({
-      list: async (prefix: string) => [prefix],
+      list: async (prefix: string, context: { signal: AbortSignal }) => (context.signal === signal ? [prefix] : []),
       write: async (name: string) => void calls.push(`write ${name}`),
       remove: async (name: string) => void calls.push(`remove ${name}`),
       read: async () => [Uint8Array.of(1)],
     });
-    await target.write("a", undefined as never, signal);
-    await target.remove("b", signal);
-    assert.deepEqual([await target.list("p", signal), await readAll(target, signal)], [["p"], [Uint8Array.of(1)]]);
+    await target.write("a", undefined as never, { signal });
+    await target.remove("b", { signal });
+    assert.deepEqual([await target.list("p", { signal }), await readAll(target, signal)], [["p"], [Uint8Array.of(1)]]);
     await stop();
-    await assert.rejects(target.remove("c", signal), /is not running/);
+    await assert.rejects(target.remove("c", { signal }), /is not running/);
     assert.deepEqual(calls, ["write a", "remove b"]);
   });
 
   it("a failure of a snapshot target reaches the schedule, and counts unless it was cancelled or is a retention", async () => {
     const { target, status } = await targetOf({ read: () => ["text"], remove: () => Promise.reject({ code: "rejected" }) });
     for (const given of [signal, AbortSignal.abort()]) {
-      await assert.rejects(target.write("a", undefined as never, given), /broken/);
+      await assert.rejects(target.write("a", undefined as never, { signal: given }), /broken/);
       await assert.rejects(readAll(target, given), /must be a Uint8Array/);
-      await assert.rejects(target.remove("a", given), { name: "AgentError", code: "rejected" });
+      await assert.rejects(target.remove("a", { signal: given }), { name: "AgentError", code: "rejected" });
       assert.equal(status().errorCount, 2);
     }
   });

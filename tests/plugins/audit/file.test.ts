@@ -3,6 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, sym
 import { join } from "node:path";
 import type { AuditEvent } from "../../../adapters/plugin/mod.ts";
 import { AuditFile, type FileSettings, queueBytesMax } from "../../../plugins/audit/file.ts";
+import { formatLine } from "../../../plugins/audit/line.ts";
 import { FileSink, refusalBurstCharacters } from "../../../plugins/audit/sink.ts";
 import { assert, describe, it, itExceptOn } from "../../support/harness.ts";
 import { temporaryFolder } from "../../support/system.ts";
@@ -85,7 +86,9 @@ describe("the lines of an audit sink", () => {
     time: 0,
     duration: 1,
     protocol: "http",
-    remoteAddress: "10.0.0.1:1",
+    transport: "tcp",
+    remoteAddress: "10.0.0.1",
+    remotePort: 1,
     remoteNodes: [],
     userAgent: undefined,
     token: undefined,
@@ -98,6 +101,15 @@ describe("the lines of an audit sink", () => {
     status: 200,
     errorCode: undefined,
   };
+
+  it("an audit line shows its peer as ip:port, or else names the transport", () => {
+    const peerOf = (fields: Partial<AuditEvent>) =>
+      JSON.parse(formatLine({ ...event, ...fields }, { name: "n", datacenter: "dc1" }, 0)).payload.request.remote_addr;
+
+    assert.equal(peerOf({}), "10.0.0.1:1");
+    assert.equal(peerOf({ remoteAddress: "fd00::1" }), "[fd00::1]:1");
+    assert.equal(peerOf({ transport: "unix-socket", remoteAddress: "", remotePort: 0 }), "unix-socket");
+  });
 
   function setUpSink() {
     const world = { lines: [] as string[], now: 0, isFull: false };

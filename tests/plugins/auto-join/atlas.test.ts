@@ -121,7 +121,8 @@ describe("provider=atlas", () => {
       pool: "lan",
     } as const;
     const options = { infrastructure: "me/a", endpoint: "e", token: "t" };
-    const watching = provider.watch?.(options, () => changed.push(clock.monotonic() / 1000), stop.signal, context);
+    const onChange = () => changed.push(clock.monotonic() / 1000);
+    const watching = provider.watch?.(options, { ...context, signal: stop.signal, onChange });
     await settle();
     await clock.advance(320_000);
     stop.abort();

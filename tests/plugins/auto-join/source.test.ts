@@ -152,12 +152,28 @@ describe("retry_join with a discovery provider", () => {
     }
   });
 
+  it("a provider gets the same options object in all calls for one entry", async () => {
+    const given: object[] = [];
+    const { clock, joins } = await joining({
+      discover(options) {
+        given.push(options);
+        return [];
+      },
+      watch: (options) => void given.push(options),
+    });
+    await clock.advance(60_000);
+    joins.stop();
+
+    assert.ok(given.length > 2);
+    assert.equal(new Set(given).size, 1);
+  });
+
   it("retry_join joins new addresses from a provider's watch, rate-limited, until the agent stops", async () => {
     const found = ["10.0.0.9:8301"];
-    const watches: { changed: () => void; signal: AbortSignal }[] = [];
+    const watches: { onChange: () => void; signal: AbortSignal }[] = [];
     const { clock, joined, joins } = await joining({
       discover: () => found,
-      watch: (_options, changed, signal) => assert.ok(watches.push({ changed, signal }) > 1, "the first watch fails"),
+      watch: (_options, context) => assert.ok(watches.push(context) > 1, "the first watch fails"),
     });
     await clock.advance(1000);
     assert.deepEqual(
@@ -166,7 +182,7 @@ describe("retry_join with a discovery provider", () => {
     );
     found.push("10.0.0.10:8301");
     for (let count = 0; count < 50; count++) {
-      watches[1]?.changed();
+      watches[1]?.onChange();
       await settle();
     }
     assert.deepEqual(joined, [["10.0.0.9:8301"], ["10.0.0.10:8301"]]);

@@ -15,7 +15,7 @@ const keys = {
   secret_access_key: "wJalrXUtnFEMI/K7MDENG",
   session_token: "FwoG/ZXIv+YXdz/EBYa==",
 };
-const cancel = new AbortController().signal;
+const { signal } = new AbortController();
 const xml = (message: string) => `<Error><Code>AccessDenied</Code><Message>${message}</Message><Request>all</Request></Error>`;
 
 async function bucket(
@@ -42,7 +42,7 @@ describe("the S3 target", () => {
       return [200, ""];
     });
     const content = new Uint8Array(200_000).map((_, at) => at % 251);
-    await target.write("a.snap", piecesOf(content), cancel);
+    await target.write("a.snap", piecesOf(content), { signal });
     assert.equal(seen["content-md5"], createHash("md5").update(content).digest("base64"));
     assert.equal(seen["x-amz-content-sha256"], createHash("sha256").update(content).digest("hex"));
   });
@@ -59,7 +59,7 @@ describe("the S3 target", () => {
         return [200, ""] as const;
       };
       const target = await bucket(test, respond, settings);
-      await target.write("a.snap", piecesOf(utf8("a")), cancel);
+      await target.write("a.snap", piecesOf(utf8("a")), { signal });
       assert.equal(seen["x-amz-server-side-encryption"], encryption);
     });
 
@@ -67,7 +67,7 @@ describe("the S3 target", () => {
     const lines: string[] = [];
     const begun = "<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>";
     const target = await bucket(test, (_, line) => [200, lines.push(line) === 1 ? begun : xml("no")]);
-    await assert.rejects(target.write("a.snap", piecesOf(new Uint8Array(6_000_000)), cancel), /not the confirmation/);
+    await assert.rejects(target.write("a.snap", piecesOf(new Uint8Array(6_000_000)), { signal }), /not the confirmation/);
     assert.equal(lines.at(-1), "DELETE /backups/a.snap?uploadId=u");
   });
 
@@ -77,14 +77,14 @@ describe("the S3 target", () => {
       xml(`Bad: ${authorization?.replace(/SignedHeaders=\S+ /, "")} ${token} ${keys.secret_access_key} &#34;end&quot;`),
     ]);
     const message = /a\.snap: status 403 AccessDenied: Bad: AWS4-HMAC-SHA256( \[hidden\]){4} "end"$/;
-    await assert.rejects(readWhole(target.read("a.snap", cancel)), { message });
+    await assert.rejects(readWhole(target.read("a.snap", { signal })), { message });
   });
 
   it("the S3 snapshot target distinguishes object lock from access denied when a delete fails", async (test) => {
     const retaining = await bucket(test, () => [403, xml("Access Denied because object protected by object lock.")]);
-    await assert.rejects(retaining.remove("a.snap", cancel), { code: "rejected" });
+    await assert.rejects(retaining.remove("a.snap", { signal }), { code: "rejected" });
     const denying = await bucket(test, () => [403, xml("Access Denied")]);
-    await assert.rejects(denying.remove("a.snap", cancel), { code: "storage-failed" });
+    await assert.rejects(denying.remove("a.snap", { signal }), { code: "storage-failed" });
   });
 });
 
