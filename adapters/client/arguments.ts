@@ -2,7 +2,7 @@
 import { createArgumentParser, type Rules } from "../../core/values/rules.ts";
 import { ConsulError } from "./errors.ts";
 
-export const { parseArgument, parseOptions } = createArgumentParser((message) => new ConsulError("invalid", message));
+export const { parseArgument, parseOptions } = createArgumentParser((message) => new ConsulError("bad-request", message));
 
 /** Leaves out the options that `rules` does not have, so that the rest can be passed on. */
 export function pickOptions<Options extends object>(rules: Rules<Options>, options: NoInfer<Options>): Options {

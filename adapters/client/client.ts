@@ -21,18 +21,18 @@ export type { Entry, Value } from "./entry.ts";
 export { ConsulError } from "./errors.ts";
 export type { Health, HealthCheck, HealthOptions } from "./health.ts";
 export type { DeleteOptions, Kv, PutOptions, WriteOptions } from "./kv.ts";
-export type { LockOptions, Work } from "./lock.ts";
+export type { LockOptions, Work, WorkContext } from "./lock.ts";
 export type { Registration } from "./register.ts";
 export type { Instance, Service, ServiceOptions } from "./service.ts";
 export type { FailedOperation, KvOperation, TransactionResult } from "./transaction.ts";
-export type { CallOptions, ReadOptions, RequestOptions, WatchOptions } from "./transport.ts";
+export type { CallOptions, Consistency, ReadOptions, RequestOptions, WatchOptions } from "./transport.ts";
 export type { Watch } from "./watch.ts";
 export type { Client, ClientOptions };
 
 /**
  * Creates a client from options or from an address. It sends no request until it is used.
  *
- * @throws {ConsulError} `"invalid"` if an option or a `CONSUL_*` variable is invalid.
+ * @throws {ConsulError} `"bad-request"` if an option or a `CONSUL_*` variable is invalid.
  */
 export function createClient(options: ClientOptions | string = {}): Client {
   return createClientParts(parseClientOptions(clientRules, options)).client;

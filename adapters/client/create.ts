@@ -1,5 +1,6 @@
 /** Puts a client together. Each entry point adds what its runtimes have. */
 import { parseOptions } from "./arguments.ts";
+import { withDefaults } from "./defaults.ts";
 import type { RegistrationOptions } from "./definition.ts";
 import { createHealth, type Health } from "./health.ts";
 import { createKv, type Kv } from "./kv.ts";
@@ -21,9 +22,10 @@ import { type Watch, watch } from "./watch.ts";
 /**
  * A client of Consul's HTTP API.
  *
- * Every call can fail with a `ConsulError`: `"invalid"` for a wrong argument, `"refused"` if the
- * agent rejects the request, and `"unavailable"` if no agent answers in time or the status is 429
- * or 5xx. An aborted call rejects with the reason of its `signal`.
+ * Every call can fail with a `ConsulError`. Its code is `"permission-denied"` after the status 401
+ * or 403, `"not-found"` after 404, `"unavailable"` after 429 or 5xx or if no agent answers in time,
+ * and `"bad-request"` after any other status or for a wrong argument. An aborted call rejects with
+ * the reason of its `signal`.
  */
 export interface Client {
   /** The key-value store. */
@@ -35,7 +37,7 @@ export interface Client {
   /**
    * Returns a handle for finding the healthy instances of a service. It sends no request yet.
    *
-   * @throws {ConsulError} `"invalid"` if the name is empty or an option is invalid.
+   * @throws {ConsulError} `"bad-request"` if the name is empty or an option is invalid.
    * @example
    * const { host } = await consul.service("db", { tags: ["primary"] }).pick();
    */
@@ -47,9 +49,9 @@ export interface Client {
    * @returns The result of `work`.
    * @throws {ConsulError} `"lock-lost"` if the lock was lost meanwhile, whatever `work` returned.
    *   `"contended"` if `options.wait` has passed, `"closed"` if the client is closed, and
-   *   `"invalid"` if the key holds data that the lock would erase.
+   *   `"bad-request"` if the key holds data that the lock would erase.
    * @example
-   * await consul.lock("jobs/report/.lock", async (signal) => {
+   * await consul.lock("jobs/report/.lock", async ({ signal }) => {
    *   await fetch("https://example.com/report", { method: "POST", signal });
    * });
    */
@@ -68,7 +70,8 @@ export interface Client {
   /**
    * Yields the JSON of any path that supports blocking queries, now and whenever it changes.
    *
-   * @throws {ConsulError} `"invalid"`, during the iteration, if the path has no blocking queries.
+   * @throws {ConsulError} `"bad-request"`, during the iteration, if the path has no blocking
+   *   queries.
    * @example
    * for await (const nodes of consul.watch("/v1/catalog/nodes")) console.log(nodes);
    */
@@ -77,9 +80,12 @@ export interface Client {
   /**
    * Calls any path of the HTTP API.
    *
-   * @returns The parsed JSON of the response, or `undefined` if its body is empty.
+   * @returns The body of the response as `options.responseType` says, by default its parsed JSON.
+   *   `undefined` stands for a missing key, and for an empty body instead of JSON.
+   * @throws {ConsulError} `"bad-request"` if the response is not JSON, and no other type is given.
    * @example
    * const leader = await consul.request<string>("/v1/status/leader");
+   * const snapshot = await consul.request<Uint8Array>("/v1/snapshot", { responseType: "bytes" });
    */
   request<Body = unknown>(path: string, options?: RequestOptions): Promise<Body>;
 
@@ -97,7 +103,7 @@ export interface Client {
 interface ClientParts {
   readonly client: Client;
   readonly transport: Transport;
-  /** The same transport, but the shutdown ends the watches that use it. */
+  /** Also applies the client's defaults, and the shutdown ends the watches that use it. */
   readonly tracked: Transport;
   readonly lifecycle: Lifecycle;
 }
@@ -111,7 +117,7 @@ export function createClientParts(
   const lifecycle: Lifecycle = { options, participants: new Set(), report: transport.report, onChange, platform };
 
   // The shutdown ends only the user's watches. A lock's watch must last as long as its work.
-  const tracked: Transport = { ...transport, trackWatch: (end) => addParticipant(lifecycle, { end }) };
+  const tracked: Transport = { ...withDefaults(transport, options), trackWatch: (end) => addParticipant(lifecycle, { end }) };
   const close = () => closeClient(lifecycle);
   const client: Client = {
     kv: createKv(tracked),
@@ -119,8 +125,9 @@ export function createClientParts(
     service: (name, options) => createServiceLookup(tracked, name, options),
     lock: (key, work, options) => lock(transport, lifecycle, key, work, options),
     register: (options) => register(transport, lifecycle, options),
-    watch: (path, options) => watch(tracked, path, parseOptions(watchRules, options), (body: never) => body),
-    request: async (path, options) => transport.send(path, parseOptions(requestRules, options)),
+    watch: (path, options) =>
+      watch(tracked, path, { ...parseOptions(watchRules, options), isAnyPath: true }, (body: never) => body),
+    request: async (path, options) => tracked.send(path, { ...parseOptions(requestRules, options), isAnyPath: true }),
     close,
     [Symbol.asyncDispose]: close,
   };

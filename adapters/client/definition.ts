@@ -67,7 +67,7 @@ export interface RegistrationOptions {
   readonly signal?: AbortSignal;
 }
 
-/** A check as in a file: `ttl`, or `interval` and one of `http`, `tcp`, `grpc` and `type`. */
+/** A check as in a file: `ttl`, an alias, or `interval` and one target, such as `http`. */
 export type CheckOptions = InBothCases<CheckFields>;
 
 /** The fields of a check definition. */
@@ -88,14 +88,39 @@ interface CheckFields {
   readonly header?: Readonly<Record<string, readonly string[]>>;
   /** The request body of an HTTP check. */
   readonly body?: string;
+  /** Makes an HTTP check treat a redirect as the final response. Default: false. */
+  readonly disableRedirects?: boolean;
   /** The "host:port" that must accept a TCP connection. */
   readonly tcp?: string;
+  /** Makes a TCP check also complete a TLS handshake. Default: false. */
+  readonly tcpUseTls?: boolean;
+  /** The "host:port" to send a datagram to. The check is critical if the datagram is refused. */
+  readonly udp?: string;
   /** The "host:port" or "host:port/service" to ask with gRPC's health protocol. */
   readonly grpc?: string;
   /** Uses TLS for a gRPC check. Default: false. */
   readonly grpcUseTls?: boolean;
-  /** Accepts any certificate in an HTTPS or gRPC check. Default: false. */
+  /** The "host:port" that must answer a PING frame of HTTP/2. */
+  readonly h2ping?: string;
+  /** Uses TLS for an `h2ping` check. Default: true. */
+  readonly h2pingUseTls?: boolean;
+  /** The name that the target's certificate must have. Default: the host of the target. */
+  readonly tlsServerName?: string;
+  /** Accepts any certificate of the target. Default: false. */
   readonly tlsSkipVerify?: boolean;
+  /**
+   * A command and its arguments. The exit code 0 passes, 1 is a warning, and all else is critical.
+   * The agent needs `enable_script_checks`.
+   */
+  readonly args?: readonly string[];
+  /** Runs `args` in this Docker container. */
+  readonly dockerContainerId?: string;
+  /** A service of systemd, launchd or Windows that must be running. */
+  readonly osService?: string;
+  /** Mirrors the health of the instance with this ID. */
+  readonly aliasService?: string;
+  /** The node of `aliasService`. Without that, the check mirrors the health of this node. */
+  readonly aliasNode?: string;
   /** A check type that a plugin of the agent provides, such as "redis". */
   readonly type?: string;
   /** The settings of that type. They are sent as JSON, and the agent validates them. */
@@ -105,16 +130,20 @@ interface CheckFields {
    * check that has no `id`. The program must update the others.
    */
   readonly ttl?: Duration;
-  /** The time between two runs. Every check needs it, except for a TTL check. */
+  /** The time between two runs. Every check needs it, except for TTL and alias checks. */
   readonly interval?: Duration;
-  /** The time limit of one run. Default: 10 s for HTTP, TCP and gRPC. */
+  /** The time limit of one run. Default: 30 s for a command, and otherwise 10 s. */
   readonly timeout?: Duration;
   /** The number of successes in a row after which the check passes. Default: one is enough. */
   readonly successBeforePassing?: number;
+  /** The number of failures in a row after which it warns. Default: `failuresBeforeCritical`. */
+  readonly failuresBeforeWarning?: number;
   /** The number of failures in a row after which the check is critical. Default: one is enough. */
   readonly failuresBeforeCritical?: number;
   /** The agent removes the instance after this check has been critical for this long. */
   readonly deregisterCriticalServiceAfter?: Duration;
+  /** The bytes of output that are kept. Default and maximum: `check_output_max_size`. */
+  readonly outputMaxSize?: number;
 }
 
 const checkFields = optionsOf<CheckFields>({
@@ -126,28 +155,47 @@ const checkFields = optionsOf<CheckFields>({
   method: nonEmpty,
   header: mapOf(listOf(string)),
   body: string,
+  disableRedirects: boolean,
   tcp: nonEmpty,
+  tcpUseTls: boolean,
+  udp: nonEmpty,
   grpc: nonEmpty,
   grpcUseTls: boolean,
+  h2ping: nonEmpty,
+  h2pingUseTls: boolean,
+  tlsServerName: nonEmpty,
   tlsSkipVerify: boolean,
+  args: listOf(string),
+  dockerContainerId: nonEmpty,
+  osService: nonEmpty,
+  aliasService: nonEmpty,
+  aliasNode: nonEmpty,
   type: nonEmpty,
   settings: (value, name) => JSON.parse(json(object(value, name), name)),
   ttl: period,
   interval: period,
   timeout: period,
   successBeforePassing: integer(),
+  failuresBeforeWarning: integer(),
   failuresBeforeCritical: integer(),
   deregisterCriticalServiceAfter: period,
+  outputMaxSize: integer(1),
 });
 
+const targetKeys = ["http", "tcp", "udp", "grpc", "h2ping", "args", "osService", "type"] as const;
+
 /** An agent would check only one of several targets, so a definition must have exactly one. */
-function hasSingleKind({ ttl, interval, http, tcp, grpc, type }: CheckFields): boolean {
-  const kinds = [ttl, http, tcp, grpc, type].filter(Boolean);
-  if (kinds.length !== 1) return false;
-  return ttl ? !interval : Boolean(interval);
+function hasSingleKind(fields: CheckFields): boolean {
+  const { ttl, interval, aliasService, aliasNode } = fields;
+  const targets = targetKeys.filter((key) => fields[key]);
+  const kindsWithoutInterval = [ttl, aliasService ?? aliasNode].filter(Boolean);
+  if (targets.length + kindsWithoutInterval.length !== 1) return false;
+
+  const needsInterval = targets.length === 1;
+  return needsInterval === Boolean(interval);
 }
 
-const singleKind = rule<CheckFields>("ttl, or interval and one of http, tcp, grpc, type", hasSingleKind);
+const singleKind = rule<CheckFields>(`an alias, ttl, or interval and one of ${targetKeys.join(", ")}`, hasSingleKind);
 const checkDefinition: Rule<CheckOptions> = (value, name) => singleKind(checkFields(value, name), name);
 
 export const registrationRules: Rules<RegistrationOptions> = {
@@ -186,7 +234,7 @@ export interface Definition {
   body(status: string, uid: string): object;
 }
 
-/** Throws "invalid". Agents read the keys of a body in any letter case. */
+/** Throws "bad-request". Agents read the keys of a body in any letter case. */
 export function parseRegistration(given: RegistrationOptions): Definition {
   const { signal: _, ...options } = parseOptions(registrationRules, given);
   const { name, address, port } = options;

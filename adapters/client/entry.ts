@@ -1,7 +1,7 @@
 /** An entry of the KV store, and its form in the HTTP API. */
 import { type Rule, rule } from "../../core/values/rules.ts";
 
-/** Text, bytes and Blobs are stored as they are, and plain data as JSON. The rest is "invalid". */
+/** Text, bytes and Blobs are stored as they are, and plain data as JSON. The rest is rejected. */
 export type Value = string | Uint8Array | number | boolean | object | null;
 
 /** A key and its value. */

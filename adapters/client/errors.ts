@@ -1,4 +1,5 @@
 import { brandClass } from "../../core/errors/brand.ts";
+import { isError, messageOf } from "../../core/errors/errors.ts";
 
 /** A failure of the client. docs/reference/javascript-client.md explains each code. */
 export class ConsulError extends Error {
@@ -7,8 +8,9 @@ export class ConsulError extends Error {
   /** The kind of failure. Compare this, and not the message. */
   declare readonly code:
     | "unavailable"
-    | "refused"
-    | "invalid"
+    | "bad-request"
+    | "permission-denied"
+    | "not-found"
     | "unknown-service"
     | "no-instance"
     | "contended"
@@ -29,4 +31,17 @@ brandClass(ConsulError, "proconsul.ConsulError");
 /** Says whether a later attempt, or another agent, may succeed. */
 export function isTemporary(error: unknown): boolean {
   return error instanceof ConsulError && error.code === "unavailable";
+}
+
+/** Says whether the request itself or its token is wrong, so that a later attempt fails, too. */
+export function isRejection(error: ConsulError): boolean {
+  return error.code === "bad-request" || error.code === "permission-denied" || error.code === "not-found";
+}
+
+/** Like `String(error)`, but includes the reasons that are nested in the error. */
+export function describeError(error: unknown): string {
+  if (!isError(error)) return String(error);
+
+  const message = messageOf(error);
+  return message ? `${error.name}: ${message}` : error.name;
 }

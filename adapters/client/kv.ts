@@ -67,8 +67,8 @@ export interface Kv {
    * Creates or replaces a key.
    *
    * @returns False if `options.cas` did not match, and nothing was written.
-   * @throws {ConsulError} `"refused"` if the value is too large, or the write is denied. After
-   *   `"unavailable"`, the write may or may not have taken effect.
+   * @throws {ConsulError} `"bad-request"` if the value is too large. After `"unavailable"`, the
+   *   write may or may not have taken effect.
    * @example
    * await consul.kv.put("config/web", { replicas: 3 });
    * const isFirst = await consul.kv.put("owner", "ann", { cas: 0 });
@@ -99,11 +99,13 @@ export interface Kv {
   update<Next extends Value>(key: string, change: (entry?: Entry) => Next | Promise<Next>, options?: CallOptions): Promise<Next>;
 
   /**
-   * Runs several operations atomically: all of them take effect, or none does.
+   * Runs several operations atomically: all of them take effect, or none does. The option
+   * `consistency` applies only if no operation writes.
    *
    * @returns `ok: false` and the failed operations after a rollback, for example because of a stale
    *   index.
-   * @throws {ConsulError} With the code `"refused"` if the transaction is too large, or denied.
+   * @throws {ConsulError} `"bad-request"` if the transaction is too large, and
+   *   `"permission-denied"` if the token does not permit an operation.
    * @example
    * const result = await consul.kv.transaction([
    *   { verb: "check-not-exists", key: "orders/7" },
@@ -112,7 +114,7 @@ export interface Kv {
    * ]);
    * if (!result.ok) console.log(result.errors);
    */
-  transaction(operations: readonly KvOperation[], options?: CallOptions): Promise<TransactionResult>;
+  transaction(operations: readonly KvOperation[], options?: ReadOptions): Promise<TransactionResult>;
 
   /**
    * Yields the result of `get` now, and again whenever it changes.
@@ -126,7 +128,7 @@ export interface Kv {
   watchList(prefix: string, options?: ReadOptions): Watch<Entry[]>;
 }
 
-export const keyPath = (key: string): string => pathTo("/v1/kv/", key);
+export const keyPath = (key: string): string => pathTo("/v1/kv/", key, "The key");
 const toEntries = (rows: readonly RawKvPair[] = []): Entry[] => rows.map(entryOf);
 const toFirstEntry = (rows?: readonly RawKvPair[]): Entry | undefined => toEntries(rows)[0];
 
@@ -164,7 +166,8 @@ export function createKv(transport: Transport): Kv {
       parseArgument(callback, change, "change");
       const options = parseOptions(callRules, given);
       for (let failures = 0; failures < updateAttemptsMax; failures++) {
-        const entry = await kv.get(key, options);
+        // After a stale read, the write could conflict again and again.
+        const entry = await kv.get(key, { ...options, consistency: "leader" });
         const value = await change(entry);
         const isStored = await kv.put(key, value, { ...options, cas: entry?.index ?? 0, flags: entry?.flags ?? 0 });
         if (isStored) return value;

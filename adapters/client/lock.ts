@@ -6,11 +6,13 @@ import {
   type Duration,
   duration,
   integer,
+  nonEmpty,
   type Parsed,
   period,
   type Rules,
 } from "../../core/values/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
+import { withDefaults } from "./defaults.ts";
 import type { Value } from "./entry.ts";
 import { ConsulError } from "./errors.ts";
 import { createKv, type Kv, keyPath } from "./kv.ts";
@@ -22,11 +24,16 @@ import { abortAfter, linkedAbortController, pause } from "./waiting.ts";
 /** Consul cuts a lock-delay to a minute, and the lease relies on one as long as the TTL. */
 const ttlMax = 60_000;
 
-/**
- * The function that runs while a lock is held. `signal` aborts when it must stop. `fence` is a
- * fencing token: it is greater for each later holder of the key.
- */
-export type Work<Result> = (signal: AbortSignal, fence: number) => Result | Promise<Result>;
+/** The function that runs while a lock is held. */
+export type Work<Result> = (context: WorkContext) => Result | Promise<Result>;
+
+/** The argument of a lock's {@link Work}. */
+export interface WorkContext {
+  /** Aborts when the work must stop: the lock is lost, its caller cancels, or the client closes. */
+  readonly signal: AbortSignal;
+  /** A fencing token, which is greater for each later holder of the key. */
+  readonly fence: number;
+}
 
 /** The options of `lock`. */
 export interface LockOptions {
@@ -44,9 +51,20 @@ export interface LockOptions {
   readonly ttl?: Duration;
   /** The value of the key while the lock is held, such as the address of the holder. */
   readonly value?: Value;
+  /**
+   * The datacenter of the key and of the session. Consul creates a session only if the agent's node
+   * is in that datacenter's catalog. Default: the client's `datacenter`.
+   */
+  readonly datacenter?: string;
 }
 
-const lockRules: Rules<LockOptions> = { signal: abortSignal, wait: duration, ttl: period, value: encodeBody };
+const lockRules: Rules<LockOptions> = {
+  signal: abortSignal,
+  wait: duration,
+  ttl: period,
+  value: encodeBody,
+  datacenter: nonEmpty,
+};
 
 export async function lock<Result>(
   transport: Transport,
@@ -59,7 +77,10 @@ export async function lock<Result>(
   const options = parseOptions(lockRules, given);
   const stopping = linkedAbortController(options.signal);
   if (lifecycle.isClosed) stopping.abort();
-  const running = runLocked(transport, key, work, { ...options, signal: stopping.signal });
+
+  // A lock must not act on stale reads, so it takes only the datacenter from the client's defaults.
+  const datacenter = options.datacenter ?? lifecycle.options.datacenter;
+  const running = runLocked(withDefaults(transport, { datacenter }), key, work, { ...options, signal: stopping.signal });
 
   const remove = addParticipant(lifecycle, {
     // Waiting for a lock ends only in this step, because a draining request may need the lock.
@@ -123,7 +144,7 @@ async function runLocked<Result>(
     const { signal } = linkedAbortController(options.signal, lease.signal);
     untilReleasedBy(lease.session, lease.signal).then(() => lease.end("its key or its session was removed"), lease.end);
     try {
-      return await work(signal, fence);
+      return await work({ signal, fence });
     } finally {
       lease.verify();
     }
@@ -174,6 +195,6 @@ async function refuseData(kv: Kv, key: string, signal: AbortSignal): Promise<voi
   const hasValue = entry.bytes().length > 0;
   if (hasValue || entry.flags !== 0n) {
     const erased = hasValue ? "value" : "flags";
-    throw new ConsulError("invalid", `A lock would erase the ${erased} of "${key}". Lock "${key}/.lock"`);
+    throw new ConsulError("bad-request", `A lock would erase the ${erased} of "${key}". Lock "${key}/.lock"`);
   }
 }

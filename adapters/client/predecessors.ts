@@ -1,6 +1,6 @@
 /** Finds the instances that a new registration replaces, by the UID in their check's notes. */
 import { type Definition, processTag } from "./definition.ts";
-import type { ConsulError } from "./errors.ts";
+import { type ConsulError, isRejection } from "./errors.ts";
 import type { BoundPort, Platform } from "./platform.ts";
 import { singleton } from "./singleton.ts";
 import { pathTo, type RequestOptions, type Transport } from "./transport.ts";
@@ -122,7 +122,9 @@ export async function findPredecessors(
   const unknown: SearchResult = { predecessors: [], mayBeInMaintenance: true };
 
   const atCurrentAgent = findAt(transport, currentAgent, own, identity, false).catch((error: ConsulError) => {
-    if (error.code !== "refused") throw error;
+    const isRejectedByAgent = isRejection(error) && error.status !== undefined;
+    if (!isRejectedByAgent) throw error;
+
     // A proxy may allow only the registration itself.
     transport.report(error);
     return unknown;

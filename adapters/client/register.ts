@@ -3,6 +3,7 @@
 import { isError } from "../../core/errors/errors.ts";
 import { runDetached } from "./context.ts";
 import { type Definition, parseRegistration, processTag, type RegistrationOptions } from "./definition.ts";
+import { describeError } from "./errors.ts";
 import type { Platform } from "./platform.ts";
 import {
   type AgentInstance,
@@ -33,7 +34,7 @@ export interface Registration {
   /**
    * Stops reporting, and removes the instance.
    *
-   * @throws {ConsulError} `"unavailable"` or `"refused"`. A second call then tries again.
+   * @throws {ConsulError} `"unavailable"` or `"permission-denied"`. A second call then tries again.
    */
   deregister(): Promise<void>;
   /** Calls `deregister`, for `await using`. */
@@ -289,8 +290,8 @@ async function healthOf(check?: () => unknown): Promise<Health> {
     // A Response is judged by its `ok`, and any other value by whether it is truthy.
     const { ok = result, status = result } = Object(result);
     if (ok && !isError(result)) return { Status: "passing" };
-    return { Status: "critical", Output: `${status}` };
+    return { Status: "critical", Output: describeError(status) };
   } catch (error) {
-    return { Status: "critical", Output: `${error}` };
+    return { Status: "critical", Output: describeError(error) };
   }
 }

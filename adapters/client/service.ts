@@ -78,7 +78,7 @@ interface Row {
 
 export function createServiceLookup(transport: Transport, name: string, given?: ServiceOptions): Service {
   const { tags, filter, near } = parseOptions(serviceRules, given);
-  const path = pathTo("/v1/health/service/", name);
+  const path = pathTo("/v1/health/service/", name, "The name of the service");
   const query = { passing: true, tag: tags, filter, near };
   const requestOf = (options?: ReadOptions) => ({ ...parseOptions(readRules, options), query });
 

@@ -35,7 +35,7 @@ function updateListeners(lifecycle: Lifecycle): void {
 
   const wasListening = lifecycles.size > 0;
   const needsShutdown = [...lifecycle.participants].some((each) => each.deregister ?? each.drain ?? each.abort);
-  if (needsShutdown && lifecycle.options.signals !== false) {
+  if (needsShutdown && lifecycle.options.handleSignals !== false) {
     lifecycles.add(lifecycle);
     lifecycle.closing ??= current?.closing;
   } else if (!current) {

@@ -4,7 +4,7 @@ import { integer, listOf, nonEmpty, object, oneOf, parseFields, type Rule } from
 import { parseArgument, parseOptions } from "./arguments.ts";
 import { type Entry, entryOf, flagsRule, type RawKvPair, type Value } from "./entry.ts";
 import { ConsulError } from "./errors.ts";
-import { type CallOptions, callRules, encodeBody, type Transport } from "./transport.ts";
+import { encodeBody, type ReadOptions, readRules, type Transport } from "./transport.ts";
 
 /**
  * One step of a transaction, with a verb of Consul's. `get` fails if the key does not exist. The
@@ -85,10 +85,10 @@ const operationRule: Rule<ParsedOperation> = (given, name) => {
 export async function runTransaction(
   transport: Transport,
   given: readonly KvOperation[],
-  givenOptions?: CallOptions,
+  givenOptions?: ReadOptions,
 ): Promise<TransactionResult> {
   const operations = parseArgument(listOf(operationRule), given, "operations");
-  const options = parseOptions(callRules, givenOptions);
+  const options = parseOptions(readRules, givenOptions);
 
   const encoded = await Promise.all(operations.map(encodeOperation));
   const { Results, Errors } = await transport.send<RawOutcome>("/v1/txn", {
@@ -116,7 +116,8 @@ export async function runTransaction(
 function parseOutcome(text: string): RawOutcome {
   const outcome = parseWithExactFlags(text) as RawOutcome;
   const denial = outcome.Errors?.find(({ What }) => What.startsWith("Permission denied"));
-  if (denial) throw new ConsulError("refused", `Operation ${denial.OpIndex} of the transaction: ${denial.What}`, { status: 403 });
+  if (denial)
+    throw new ConsulError("permission-denied", `Operation ${denial.OpIndex} of the transaction: ${denial.What}`, { status: 403 });
   return outcome;
 }
 

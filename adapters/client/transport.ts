@@ -19,7 +19,7 @@ import {
   typeOf,
 } from "../../core/values/rules.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
-import { ConsulError, isTemporary } from "./errors.ts";
+import { ConsulError, describeError, isTemporary } from "./errors.ts";
 import { abortAfter, abortable, backOff, linkedAbortController } from "./waiting.ts";
 
 /** Longer than the 7 s for which an agent holds a request during an election. */
@@ -61,6 +61,16 @@ export interface ClientOptions {
    * Default: the client's own connections on Node, Bun and Deno, and the global `fetch` elsewhere.
    */
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
+  /**
+   * The datacenter of the calls that name none. It does not apply to registrations and to the paths
+   * below /v1/agent/, which concern the agent itself. Default: that of the agent.
+   */
+  readonly datacenter?: string | undefined;
+  /**
+   * The consistency of the reads that name none. Locks ignore it. Default: the agent's choice,
+   * which is "leader" unless it has `discovery_max_stale`.
+   */
+  readonly consistency?: Consistency | undefined;
   /** The time limit of one request to one agent. Default: 10 s. */
   readonly timeout?: Duration;
   /**
@@ -79,18 +89,28 @@ export interface ClientOptions {
    * Runs the graceful shutdown on SIGINT and SIGTERM while the client has a registration, a server
    * or a lock. Set it to false if the program calls `close` itself. Default: true.
    */
-  readonly signals?: boolean;
+  readonly handleSignals?: boolean;
 }
+
+/**
+ * With "leader", the leader answers. With "consistent", it first confirms its leadership with a
+ * quorum. With "stale", any server answers, even without a leader.
+ */
+export type Consistency = "leader" | "stale" | "consistent";
+
+const consistencyRule = oneOf("leader", "stale", "consistent");
 
 export const clientRules: Rules<ClientOptions> = {
   address: (value, name) => (Array.isArray(value) ? listOf(nonEmpty)(value, name) : nonEmpty(value, name)),
   token: (value, name) => (typeof value === "function" ? callback(value, name) : string(value, name)),
   fetch: callback,
+  datacenter: nonEmpty,
+  consistency: consistencyRule,
   timeout: timeLimit,
   onError: callback,
   shutdownDelay: duration,
   shutdownTimeout: timeLimit,
-  signals: boolean,
+  handleSignals: boolean,
 };
 
 /** An address alone stands for options with that address. */
@@ -105,21 +125,20 @@ export interface CallOptions {
    * Cancels the call, which then rejects with the signal's reason. A watch ends without an error.
    */
   readonly signal?: AbortSignal | undefined;
-  /** The datacenter to ask. Default: that of the agent. */
+  /** The datacenter to ask. Default: the client's `datacenter`, or else that of the agent. */
   readonly datacenter?: string;
 }
 
 /** The options of every read. */
 export interface ReadOptions extends CallOptions {
-  /**
-   * With "stale", any server answers, even without a leader. With "consistent", the leader first
-   * confirms its leadership with a quorum. Default: the leader answers without that step.
-   */
-  readonly consistency?: "stale" | "consistent";
+  /** Selects the servers that may answer. Default: the client's `consistency`. */
+  readonly consistency?: Consistency;
 }
 
 /** The options of `watch`. */
 export interface WatchOptions extends ReadOptions {
+  /** With "text", the body is read as UTF-8, and with "bytes" as a Uint8Array. Default: "json". */
+  readonly responseType?: "json" | "text" | "bytes";
   /** The query parameters. A list repeats its parameter. False and undefined leave it out. */
   readonly query?: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
 }
@@ -142,6 +161,8 @@ export interface ApiRequest extends RequestOptions {
   readonly parse?: (text: string) => unknown;
   /** A status besides 2xx whose body is a result. */
   readonly acceptedStatus?: number;
+  /** The user has chosen the path, so a response that is not JSON is no fault of the agent. */
+  readonly isAnyPath?: boolean;
 }
 
 /** Text and bytes stay as they are, and everything else becomes JSON. */
@@ -156,8 +177,12 @@ const isScalar = (item: unknown): boolean => Number.isFinite(item) || typeof ite
 const queryValue = rule<never>("a string or a number", (value) => [value ?? []].flat().every(isScalar));
 
 export const callRules: Rules<CallOptions> = { signal: abortSignal, datacenter: nonEmpty };
-export const readRules: Rules<ReadOptions> = { ...callRules, consistency: oneOf("stale", "consistent") };
-export const watchRules: Rules<WatchOptions> = { ...readRules, query: mapOf(queryValue) };
+export const readRules: Rules<ReadOptions> = { ...callRules, consistency: consistencyRule };
+export const watchRules: Rules<WatchOptions> = {
+  ...readRules,
+  query: mapOf(queryValue),
+  responseType: oneOf("json", "text", "bytes"),
+};
 export const requestRules: Rules<RequestOptions> = {
   ...watchRules,
   method: oneOf("GET", "PUT", "POST", "DELETE"),
@@ -196,7 +221,7 @@ export const certificateVariables: readonly string[] = [
   "CONSUL_TLS_SERVER_NAME",
 ];
 
-export const warnOnConsole = (error: unknown): void => console.warn(`${error}`);
+export const warnOnConsole = (error: unknown): void => console.warn(describeError(error));
 
 /** The token of the environment is meant for the agent of the environment, and goes to no other. */
 function environmentOf(options: ClientOptions): Readonly<Record<string, string | undefined>> {
@@ -213,7 +238,7 @@ export function agentUrlsOf(options: ClientOptions, urlOfSocket?: SocketUrlFacto
   const ssl = env.CONSUL_HTTP_SSL || "false";
 
   // A misspelt value must not send the token in plain text.
-  if (!booleanPattern.test(ssl)) throw new ConsulError("invalid", 'CONSUL_HTTP_SSL must be "true" or "false"');
+  if (!booleanPattern.test(ssl)) throw new ConsulError("bad-request", 'CONSUL_HTTP_SSL must be "true" or "false"');
 
   const defaultScheme = truePattern.test(ssl) ? "https" : "http";
 
@@ -223,14 +248,14 @@ export function agentUrlsOf(options: ClientOptions, urlOfSocket?: SocketUrlFacto
   if (areValid) return urls;
 
   const source = options.address ? "address" : "CONSUL_HTTP_ADDR";
-  throw new ConsulError("invalid", `${source} must be a string such as "host:8500" or "https://host"`);
+  throw new ConsulError("bad-request", `${source} must be a string such as "host:8500" or "https://host"`);
 }
 
 function agentUrlOf(address: string, defaultScheme: string, urlOfSocket: SocketUrlFactory | undefined): string {
   const [, prefix = "http", target = ""] = addressPattern.exec(address)!;
   if (prefix === "unix" && target) {
     if (urlOfSocket) return urlOfSocket(defaultScheme, target);
-    throw new ConsulError("invalid", 'An address with unix:// needs the build for Node, Bun and Deno, and no option "fetch"');
+    throw new ConsulError("bad-request", 'An address with unix:// needs the build for Node, Bun and Deno, and no option "fetch"');
   }
 
   // CONSUL_HTTP_SSL also turns an explicit "http://" into HTTPS.
@@ -246,7 +271,7 @@ function refuseUnsupportedVariables(options: ClientOptions, isSecure: boolean): 
   const refuse = (variable: string, option: "token" | "fetch"): void => {
     if (env[variable] && options[option] === undefined) {
       throw new ConsulError(
-        "invalid",
+        "bad-request",
         `${variable} needs the build for Node, Bun and Deno. Unset it, or give the option "${option}"`,
       );
     }
@@ -333,7 +358,7 @@ function checkPath(address: string, path: string): void {
   const isProxied = urlWithPathPattern.test(address);
   const pathname = isProxied ? path.replace(escapedSlashPattern, "/") : path;
   if (ambiguousPathPattern.test(pathname)) {
-    throw new ConsulError("invalid", `The path "${path}" resolves to another path at ${address}`);
+    throw new ConsulError("bad-request", `The path "${path}" resolves to another path at ${address}`);
   }
 }
 
@@ -345,7 +370,7 @@ async function exchange<Body>(
 ): Promise<ApiResponse<Body>> {
   const { method = "GET", body, signal, timeout } = request;
   signal?.throwIfAborted();
-  if (body && method === "GET") throw new ConsulError("invalid", "A body needs a method");
+  if (body && method === "GET") throw new ConsulError("bad-request", "A body needs a method");
 
   const subject = `${method} ${url.origin}${url.pathname}`;
   appendQuery(url, request);
@@ -363,7 +388,7 @@ async function exchange<Body>(
 
   let token: string;
   let response: Response;
-  let text: string;
+  let content: string | Uint8Array;
 
   try {
     const givenToken =
@@ -373,27 +398,28 @@ async function exchange<Body>(
 
     // The `fetch` of a binding or of an embedded agent may ignore its signal.
     response = await abortable(fetch(url.href, { ...init, headers, signal: limit.signal }), limit.signal);
-    text = await abortable(response.text(), limit.signal);
+    content = await abortable(readContent(response, request), limit.signal);
   } catch (cause) {
     signal?.throwIfAborted();
     if (cause instanceof ConsulError) throw cause;
-    throw new ConsulError("unavailable", `${subject} failed (${cause}). Does an agent run there?`, { cause });
+    throw new ConsulError("unavailable", `${subject} failed (${describeError(cause)}). Does an agent run there?`, { cause });
   } finally {
     limit.abort();
   }
 
   return {
-    body: parseResponse(subject, request, response, text) as Body,
+    body: parseResponse(subject, request, response, content) as Body,
     index: response.headers.get("X-Consul-Index"),
     token,
   };
 }
 
-function appendQuery(url: URL, { datacenter, consistency, query }: ApiRequest): void {
-  const parameters: Record<string, unknown> = { dc: datacenter };
+function appendQuery(url: URL, { datacenter, consistency, query = {} }: ApiRequest): void {
+  const { dc, ...others } = query;
+  const parameters: Record<string, unknown> = { dc: dc || datacenter };
   if (consistency) parameters[consistency] = "";
 
-  for (const [name, values] of Object.entries({ ...parameters, ...query })) {
+  for (const [name, values] of Object.entries({ ...parameters, ...others })) {
     for (const value of [values ?? []].flat()) {
       if (value !== false) url.searchParams.append(name, `${value}`);
     }
@@ -403,30 +429,47 @@ function appendQuery(url: URL, { datacenter, consistency, query }: ApiRequest): 
 function parseToken(given: string | undefined): string {
   const token = parseArgument(string, given, "token").trim();
   // `fetch` would quote such a token in its error, and so put it into logs.
-  if (unprintablePattern.test(token)) throw new ConsulError("invalid", "token must be one line of ASCII");
+  if (unprintablePattern.test(token)) throw new ConsulError("bad-request", "token must be one line of ASCII");
   return token;
 }
 
-/** Returns the parsed body, or throws the error that the response stands for. */
-function parseResponse(subject: string, request: ApiRequest, { ok, status }: Response, text: string): unknown {
-  const { method = "GET", parse = JSON.parse, acceptedStatus } = request;
-  const failure = (code: ConsulError["code"], what: string | number) =>
-    new ConsulError(code, `${subject} answered ${what}: ${text.slice(0, quoteMax)}`, { status });
+/** The body of an error is always text. */
+async function readContent(response: Response, { responseType }: ApiRequest): Promise<string | Uint8Array> {
+  if (responseType !== "bytes" || !response.ok) return response.text();
+  return new Uint8Array(await response.arrayBuffer());
+}
 
-  const isMissingKey = status === 404 && !text && method === "GET" && subject.includes("/v1/kv");
-  const isResult = ok || isMissingKey || status === acceptedStatus;
-  if (!isResult) {
-    const mayPassLater = status >= 500 || status === 429;
-    throw failure(mayPassLater ? "unavailable" : "refused", status);
+/** Returns the parsed body, or throws the error that the response stands for. */
+function parseResponse(subject: string, request: ApiRequest, { ok, status }: Response, content: string | Uint8Array): unknown {
+  const { method = "GET", parse = JSON.parse, acceptedStatus, responseType } = request;
+  if (typeof content !== "string") return content;
+
+  const isMissingKey = status === 404 && !content && method === "GET" && subject.includes("/v1/kv");
+  if (isMissingKey) return undefined;
+
+  if (!ok && status !== acceptedStatus) {
+    throw new ConsulError(codeOfStatus(status), `${subject} answered ${status}: ${content.slice(0, quoteMax)}`, { status });
   }
 
-  if (!text) return undefined;
+  if (responseType === "text") return content;
+  if (!content) return undefined;
 
   try {
-    return parse(text);
+    return parse(content);
   } catch (error) {
-    throw error instanceof ConsulError ? error : failure("unavailable", "no JSON");
+    if (error instanceof ConsulError) throw error;
+
+    // The body may be a secret, so neither it nor the parser's error is passed on.
+    const problem = `${subject} answered ${status}, but not with JSON`;
+    if (request.isAnyPath) throw new ConsulError("bad-request", `${problem}. Set responseType to "text" or "bytes"`, { status });
+    throw new ConsulError("unavailable", `${problem}. Does an agent run there?`, { status });
   }
+}
+
+function codeOfStatus(status: number): ConsulError["code"] {
+  if (status >= 500 || status === 429) return "unavailable";
+  if (status === 401 || status === 403) return "permission-denied";
+  return status === 404 ? "not-found" : "bad-request";
 }
 
 /** Repeats `attempt` while it fails for temporary reasons, until `signal` aborts. */
@@ -449,10 +492,10 @@ export async function retryUntilAborted<Result>(
 
 /**
  * Appends a name to the path of a route. Slashes before an empty segment, "." or ".." are escaped,
- * so that "../acl/tokens" stays a name.
+ * so that "../acl/tokens" stays a name. `subject` begins the error about an invalid name.
  */
-export function pathTo(route: string, name: string): string {
-  parseArgument(nonEmpty, name, "key or name");
+export function pathTo(route: string, name: string, subject = "The name"): string {
+  parseArgument(nonEmpty, name, subject);
   const encodedName = name.split("/").map(encodeURIComponent).join("/");
   return `${route}${encodedName}`.replace(ambiguousSlashPattern, "%2F");
 }

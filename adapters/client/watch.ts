@@ -43,7 +43,7 @@ export function watch<Body, State>(
 
     const response = await transport.sendTo<Body>(address, path, request);
     if (!response.index) {
-      throw new ConsulError("invalid", `${path} cannot be watched: X-Consul-Index is missing, or CORS hides it`);
+      throw new ConsulError("bad-request", `${path} cannot be watched: X-Consul-Index is missing, or CORS hides it`);
     }
 
     // Consul's rules: an index of 0 would never block, and one that went back must be dropped.

@@ -7,20 +7,22 @@ import { pause } from "../../core/ports/clock.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { integer } from "../../core/values/rules.ts";
 import type { AddedCommand } from "../../plugins/cli/added-commands.ts";
-import { clientFlags } from "../../plugins/cli/client-flags.ts";
+import { clientAndServerFlags } from "../../plugins/cli/client-flags.ts";
 import { clientSettings, type SharedFlagValues } from "../../plugins/cli/client-settings.ts";
 import { type Call, CommandError, type LoadedCommand, refuseArguments } from "../../plugins/cli/command.ts";
 import type { CliContext } from "../../plugins/cli/context.ts";
 import type { Flag, Flags } from "../../plugins/cli/flags.ts";
+import { parseOptions } from "../client/arguments.ts";
 import { type Client, createClientParts } from "../client/create.ts";
 import { createAgentFetch } from "../client/node-http/agent-fetch.ts";
+import { clientRules } from "../client/transport.ts";
 import { type CommandContext, type CommandFlag, type PluginCommand, parseCommand } from "../plugin/extensions/commands.ts";
 import type { Plugin } from "../plugin/plugin.ts";
 import { describeThrown } from "../plugin/support/status.ts";
 import { loadForCommand } from "./loading/loading.ts";
 import type { Program } from "./program.ts";
 
-const reservedFlags = ["h", "help", "autocomplete-install", "autocomplete-uninstall", ...Object.keys(clientFlags)];
+const reservedFlags = ["h", "help", "autocomplete-install", "autocomplete-uninstall", ...Object.keys(clientAndServerFlags)];
 /** The time that a command has to finish after a signal. */
 const interruptTimeout: Millis = 2000;
 /** As in a shell: 128 plus the number of the signal. */
@@ -70,7 +72,7 @@ function adaptCommand(command: PluginCommand): LoadedCommand {
     usage: `consul ${name} [options] ${args}`.trimEnd(),
     description,
     examples: [],
-    flags: { ...Object.fromEntries(ownFlags), ...clientFlags },
+    flags: { ...Object.fromEntries(ownFlags), ...clientAndServerFlags },
     flagsAnywhere: true,
     run: (call) => runCommand(command, call),
   };
@@ -158,7 +160,7 @@ function flushConsole(): Promise<unknown> {
 async function connect({ context, given, flags }: Call<Flags>): Promise<Client> {
   const settings = await clientSettings(context, given, flags as unknown as SharedFlagValues);
   const { scheme, address, pathPrefix, socketPath, token, authorization, tls, query } = settings;
-  const { ns: namespace = "default" } = query;
+  const { ns: namespace = "default", dc: datacenter } = query;
   if (namespace.toLowerCase() !== "default")
     throw new CommandError("Commands of plugins do not support the namespaces of Consul Enterprise. Unset CONSUL_NAMESPACE.");
 
@@ -170,5 +172,8 @@ async function connect({ context, given, flags }: Call<Flags>): Promise<Client> 
     tlsKey: "command",
     readTls: async () => tls,
   });
-  return createClientParts({ address: origin + pathPrefix, token, fetch, shutdownDelay: 0 }).client;
+
+  const consistency = "stale" in query ? "stale" : undefined;
+  const options = { address: origin + pathPrefix, token, fetch, datacenter, consistency, shutdownDelay: 0 } as const;
+  return createClientParts(parseOptions(clientRules, options)).client;
 }

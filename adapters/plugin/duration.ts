@@ -5,7 +5,7 @@ import { parseArgument } from "../client/arguments.ts";
  * Converts a duration in Consul's format, such as "1m30s", to milliseconds. A number is taken as
  * milliseconds.
  *
- * @throws {ConsulError} With the code `"invalid"` if the value is negative or not a duration.
+ * @throws {ConsulError} With the code `"bad-request"` if the value is negative or not a duration.
  * @example
  * import { parseDuration } from "proconsul/plugin";
  *

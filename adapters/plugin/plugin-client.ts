@@ -82,7 +82,7 @@ export function createPluginClient(scope: PluginScope, token: string, isInSetup:
     pendingCalls++;
     try {
       if (isInSetup())
-        throw new ConsulError("invalid", "The agent does not run yet during setup. Use consul in start or in a task");
+        throw new ConsulError("bad-request", "The agent does not run yet during setup. Use consul in start or in a task");
       if (pendingCalls > pendingCallsMax)
         throw new ConsulError("unavailable", `The plugin has more than ${pendingCallsMax} calls in progress. Make fewer at once`);
       return await sendWithRetries(send, signal);

@@ -21,7 +21,7 @@ process.send?.("ready"); // PM2 stops the old process only after this.
 
 // The signal aborts in a shutdown, or when the lock is lost. The fence is greater for each new
 // leader, so a database can refuse the writes of an old one.
-async function settle(signal, fence) {
+async function settle({ signal, fence }) {
   while (!signal.aborted) {
     console.log(JSON.stringify({ event: "settled", fence, time: Date.now() }));
     await sleep(100);
@@ -34,7 +34,7 @@ while (true) {
     await consul.lock("shop/settlement/.lock", settle, { value: id });
   } catch (error) {
     if (error.code === "closed") break;
-    if (error.code === "refused" || error.code === "invalid") throw error;
+    if (error.code === "permission-denied" || error.code === "bad-request") throw error;
     console.error(error.message);
     await sleep(1000);
   }

@@ -63,7 +63,7 @@ export function readParametersRefusingNs(request: HttpRequest, agent: AgentApi, 
   return parameters;
 }
 
-function readConsistency(request: HttpRequest, agent: AgentApi, scope: "discovery" | "other") {
+export function readConsistency(request: HttpRequest, agent: AgentApi, scope: "discovery" | "other") {
   const { query } = request;
   let stale = query.has("stale");
   const consistent = query.has("consistent");

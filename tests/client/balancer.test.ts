@@ -113,7 +113,7 @@ describe("the balancer of proconsul/fetch", () => {
       { redirect: "never" },
       "POST",
     ])
-      assert.equal(await codeOf(site.said("http://echo/", init as never)), "invalid", JSON.stringify(init));
+      assert.equal(await codeOf(site.said("http://echo/", init as never)), "bad-request", JSON.stringify(init));
     assert.equal(await site.said("http://echo/", new Request("http://outside/", { method: "POST", body: "passed" })), "passed");
   });
 
@@ -153,7 +153,7 @@ describe("the balancer of proconsul/fetch", () => {
     assert.ok(Math.abs(endpoints.filter(({ service }) => service === "green").length - 25) <= 3);
     endpoints.find(({ port }) => port === 1)!.report("connect-failure");
     assert.deepEqual(new Set((await pickAll()).map(({ port }) => port)), new Set([2, 3]));
-    assert.throws(() => endpoints[0]!.report("failed" as never), { code: "invalid" });
+    assert.throws(() => endpoints[0]!.report("failed" as never), { code: "bad-request" });
   });
 
   it("watchEndpoint waits for a first instance, keeps it while others come, and ends with close()", async () => {

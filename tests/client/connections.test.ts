@@ -64,7 +64,7 @@ itWithCleanup("the client sends the credentials of its variables only to their a
   assert.deepEqual(await clientWith(variables).request("/"), "/ t Basic YTpi");
   assert.deepEqual(await clientWith({ ...variables, PARTITION: "team" }, { address: host }).request("/"), "/");
   assert.deepEqual(await clientWith(variables, { address: "agent.test" }).request("/"), "http://agent.test/ Basic Yzpk");
-  for (const name of ["NAMESPACE", "PARTITION"]) assert.throws(() => clientWith({ [name]: "team" }), { code: "invalid" });
+  for (const name of ["NAMESPACE", "PARTITION"]) assert.throws(() => clientWith({ [name]: "team" }), { code: "bad-request" });
   await assert.rejects(clientWith({ HTTP_ADDR: "127.0.0.1:2" }).request("/"), /Does an agent run there/);
 });
 
@@ -73,7 +73,7 @@ itWithCleanup("the client follows its token file, and reports once each time tha
   const file = join(temporaryFolder(), "token");
   const seen: unknown[] = [];
   const { request } = clientWith({ HTTP_ADDR: host, HTTP_TOKEN_FILE: file }, { onError: () => seen.push("reported") });
-  await assert.rejects(request("/"), { code: "invalid", message: /ENOENT.*Check CONSUL_HTTP_TOKEN_FILE$/ });
+  await assert.rejects(request("/"), { code: "bad-request", message: /ENOENT.*Check CONSUL_HTTP_TOKEN_FILE$/ });
   for (const token of ["", "a", "", null, null, "b", null]) {
     if (token === null) rmSync(file, { force: true });
     else writeFileSync(file, token);
@@ -99,7 +99,7 @@ itWithCleanup("the client applies its variables for TLS, and names those that wo
     ({ message, cause }: Error) => message.includes("Set CONSUL_TLS_SERVER_NAME") && cause instanceof Error,
   );
   await assert.rejects(request({ CAPATH, CLIENT_KEY: "a" }), {
-    code: "invalid",
+    code: "bad-request",
     message: /Check CONSUL_CAPATH, CONSUL_CLIENT_CERT, CONSUL_CLIENT_KEY$/,
   });
 });
@@ -113,7 +113,7 @@ itExceptOn({ win32: "Node has no Unix sockets there" }, "the client fails over b
   assert.deepEqual(await clientWith({}, { address }).request("/host"), "localhost");
   assert.deepEqual(await clientWith({}, { address: address[1] }).request("/"), "/");
   await assert.rejects(clientWith({}, { address: address[0] }).request("/"), /ENOENT|no such file/);
-  assert.throws(() => createClient({ address, fetch }), { code: "invalid" });
+  assert.throws(() => createClient({ address, fetch }), { code: "bad-request" });
 });
 
 itWithCleanup("the client sends 16 requests to an agent at once, besides heartbeats and blocking queries", async (test) => {
@@ -210,9 +210,9 @@ itWithCleanup(
     const get = async (options = {}) =>
       text((await once(https.get("https://other/", { agent: consul.httpAgent(), ...options }), "response"))[0]);
     assert.deepEqual(await get(), '"/ certified"');
-    for (const name of ["ca", "cert", "pfx"]) await assert.rejects(get({ [name]: "a" }), { code: "invalid" });
+    for (const name of ["ca", "cert", "pfx"]) await assert.rejects(get({ [name]: "a" }), { code: "bad-request" });
     for (const flaw of [{ ca: [keys.ca, "path"] }, { ca: undefined }, { ca: null }, { key: 1 }, { cert: "path" }])
-      assert.throws(() => createClient({ tls: { ...tls, ...flaw } as never }), { code: "invalid" });
+      assert.throws(() => createClient({ tls: { ...tls, ...flaw } as never }), { code: "bad-request" });
   },
 );
 

@@ -192,16 +192,16 @@ describe("proconsul/fetch", () => {
       using site = createSite(own.url!, { token });
       assert.equal((await site.said("http://open/")).includes(token), false);
       const codes = ["secret", "open-hidden", "open-missing"].map((name) => codeOf(site.said(`http://${name}/`)));
-      assert.deepEqual(await Promise.all(codes), ["refused", "refused", "unknown-service"]);
+      assert.deepEqual(await Promise.all(codes), ["permission-denied", "permission-denied", "unknown-service"]);
       await root.consul.request(`/v1/acl/token/${AccessorID}`, { method: "DELETE" });
       await site.consul.close();
-      await site.reaches("http://open/", "refused");
+      await site.reaches("http://open/", "permission-denied");
     });
 
   it("register() of proconsul/fetch accepts a Bun or Deno server, but rejects a bare Hono app", async () => {
     using site = createSite(agent.url!);
     const app = new Hono().get("/", (context) => context.text("hono"));
-    assert.equal(await codeOf(site.consul.register(app as never, { name: "hono" })), "invalid");
+    assert.equal(await codeOf(site.consul.register(app as never, { name: "hono" })), "bad-request");
     type Serving = { serve(...given: unknown[]): HttpServer & { stop?(): unknown; shutdown?(): unknown } };
     const { Bun, Deno } = globalThis as { Bun?: Serving; Deno?: Serving };
     const server = Bun?.serve({ port: 0, fetch: app.fetch }) ?? Deno?.serve({ port: 0, onListen() {} }, app.fetch);

@@ -28,7 +28,7 @@ async function dispatch(options: object, play: (handler: Handler) => void, site 
     },
   );
   const request = { origin: "http://web", path: "/", method: "GET", ...options };
-  assert.throws(() => dispatcher.dispatch(request, {}), { code: "invalid" });
+  assert.throws(() => dispatcher.dispatch(request, {}), { code: "bad-request" });
   assert.deepEqual(dispatcher.dispatch(request, isListening ? listener : { onRequestStart() {} }), true);
   await sleep(300);
   await site.consul.close();
@@ -48,11 +48,12 @@ itInVirtualTime("a dispatcher routes by its query and by each form of headers", 
     const { sent } = await dispatch({ origin: "https://web", headers, query: { q: 1 } }, () => {}, site);
     assert.deepEqual([sent[0]?.origin, sent[0]?.headers], ["https://spare:80", headers === object ? object : flat]);
   }
-  for (const agent of [undefined, {}]) assert.throws(() => composeDispatcher(createSite().context, agent!), { code: "invalid" });
+  for (const agent of [undefined, {}])
+    assert.throws(() => composeDispatcher(createSite().context, agent!), { code: "bad-request" });
   for (const Destination of [{ PrefixRewrite: "/a" }, { ResponseHeaders: {} }]) {
     const site = createSite();
     site.agent.route({ Routes: [{ Destination }] });
-    assert.deepEqual(Object((await dispatch({}, () => {}, site)).heard[0]![1]).code, "invalid");
+    assert.deepEqual(Object((await dispatch({}, () => {}, site)).heard[0]![1]).code, "bad-request");
   }
   assert.deepEqual(await dispatch({ signal: AbortSignal.abort("stop") }, () => {}), {
     sent: [],
@@ -265,7 +266,7 @@ itInVirtualTime("a gRPC channel takes the most specific methodConfig, and refuse
     ["/x/b", "/a/x", "/a/b"].map((path) => startCall(path).methodConfig.timeout.seconds),
     [1, 2, 3],
   );
-  await assert.rejects(openChannel(createSite(), { target: { authority: "agent", path: "web" } }), { code: "invalid" });
+  await assert.rejects(openChannel(createSite(), { target: { authority: "agent", path: "web" } }), { code: "bad-request" });
   for (const module of [undefined, {}, { experimental: {} }])
-    assert.throws(() => registerGrpcResolver(createSite().context, module!), { code: "invalid" });
+    assert.throws(() => registerGrpcResolver(createSite().context, module!), { code: "bad-request" });
 });

@@ -63,12 +63,12 @@ describe("the life cycle of the client in the mesh", () => {
     );
     const upstream = await connect("a b", { as: "web", consul });
     await untilOpen(4);
-    assert.deepEqual([(await upstream.fetch("/nothing")).status, Object(errors[0]).code], [500, "invalid"]);
+    assert.deepEqual([(await upstream.fetch("/nothing")).status, Object(errors[0]).code], [500, "bad-request"]);
     await assert.rejects(upstream.fetch("/", { signal: AbortSignal.abort("stop") }), /^stop$/);
     const response = await upstream.fetch("/a");
     assert.deepEqual([response.url, await response.text()], [`https://${address}:${server.port}/a`, "https://service/a"]);
     await closing;
-    await using _next = await serve("a b", () => new Response(), { consul: { ...mesh.consul, signals: false }, address });
+    await using _next = await serve("a b", () => new Response(), { consul: { ...mesh.consul, handleSignals: false }, address });
     await upstream.close();
     await assert.rejects(upstream.fetch("/"), { code: "unavailable" });
     await untilOpen(0);
@@ -94,7 +94,7 @@ describe("the life cycle of the client in the mesh", () => {
     );
     assert.deepEqual(process.listenerCount("SIGTERM"), listeners);
     for (const call of [() => serve("", silence), () => connect("", { as: "a" })]) await assert.rejects(call, /service must/);
-    await assert.rejects(connect("a", {} as never), { code: "invalid", message: /needs a name/ });
+    await assert.rejects(connect("a", {} as never), { code: "bad-request", message: /needs a name/ });
     await using far = await connect("a", { as: "b", datacenter: "nowhere", consul: mesh.consul });
     await assert.rejects(far.fetch("/"), { status: 500 });
   });

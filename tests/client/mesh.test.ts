@@ -203,7 +203,7 @@ describe("connect and serve", () => {
       return holding((await request<{ SecretID: string }>("/v1/acl/token", { method: "PUT", body })).SecretID);
     };
     const consul = await being("web");
-    await assert.rejects(serve("db", naming, { consul }), { code: "refused", status: 403 });
+    await assert.rejects(serve("db", naming, { consul }), { code: "permission-denied", status: 403 });
     await using _server = await serve("db", naming, { consul: await being("db"), address: "127.0.0.1" });
     await using db = await connect("db", { as: "web", consul });
     assert.equal((await db.fetch("/")).status, 403);

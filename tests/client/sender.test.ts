@@ -344,7 +344,7 @@ describe("the sender before unusual servers", () => {
 
   it("createClient() rejects a `tls` with a path, without CAs, or with half of a key pair", () => {
     for (const tls of [{ ca: "ca.pem" }, { ca: [] }, { cert: keys.cert }])
-      assert.throws(() => createClient({ tls }), { code: "invalid" });
+      assert.throws(() => createClient({ tls }), { code: "bad-request" });
   });
 
   it("A connection does not keep the async context of the call that opened it", async () => {

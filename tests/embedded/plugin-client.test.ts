@@ -122,7 +122,7 @@ describe("the client of a plugin", () => {
             async start() {
               await consul.register({ name: "web", port: 80 });
               watching = watch();
-              void consul.lock("lock", (signal) => {
+              void consul.lock("lock", ({ signal }) => {
                 locked.resolve(consul);
                 return whenAborted(signal);
               });
@@ -149,6 +149,25 @@ describe("the client of an embedded agent", () => {
     await assert.rejects(agent.consul.kv.put("a", "b"), { status: 403 });
     assert.equal(await agent.createClient({ token: managementSecret }).kv.put("a", "b"), true);
     assert.throws(() => agent.createClient({ token: undefined as never }), /options.token must be/);
+  });
+
+  it("the agent accepts each kind of check that the client registers", async () => {
+    await using agent = await createAgent({ config: { enable_script_checks: true } });
+    const target = "127.0.0.1:1";
+    const checks = [
+      { http: `http://${target}`, disableRedirects: true, failuresBeforeWarning: 1, failuresBeforeCritical: 2 },
+      { tcp: target, tcpUseTls: true, tlsServerName: "web" },
+      { udp: target, outputMaxSize: 10 },
+      { h2ping: target, h2pingUseTls: false },
+      { args: ["missing"] },
+    ].map((check) => ({ ...check, interval: "1h" }));
+    await agent.consul.register({ name: "web", checks: [...checks, { aliasService: "db" }] });
+
+    const registered = await agent.consul.request<Record<string, { Type: string }>>("/v1/agent/checks");
+    const types = Object.values(registered).map(({ Type }) => Type);
+    assert.deepEqual(types.sort(), ["alias", "h2ping", "http", "script", "tcp", "ttl", "udp"]);
+    const contradictory = { ...checks[0], failuresBeforeWarning: 3 };
+    await assert.rejects(agent.consul.register({ name: "db", check: contradictory }), /FailuresBeforeWarning/);
   });
 
   it("a loop of reads, of aborted calls or of aborted watches in process lets timers run", async () => {

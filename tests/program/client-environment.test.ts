@@ -60,12 +60,12 @@ function socketCases(): Case[] {
   return [
     [token, /^ok file$/],
     [{ ...token, PARTITION: "default" }, /^ok file$/],
-    [{ ...token, PARTITION: "team" }, /^invalid CONSUL_PARTITION/],
-    [{ ...token, NAMESPACE: "team" }, /^invalid CONSUL_NAMESPACE/],
+    [{ ...token, PARTITION: "team" }, /^bad-request CONSUL_PARTITION/],
+    [{ ...token, NAMESPACE: "team" }, /^bad-request CONSUL_NAMESPACE/],
     [token, /^ok option$/, { token: "option" }],
     [{ ...token, HTTP_AUTH: "a:b" }, /^ok$/, { address: [`${socket}.missing`, socket] }],
     [{ ...token, HTTP_TOKEN_FILE: "empty" }, /^ok variable$/],
-    [{ ...token, HTTP_TOKEN_FILE: "missing" }, /^invalid .*missing.*CONSUL_HTTP_TOKEN_FILE/],
+    [{ ...token, HTTP_TOKEN_FILE: "missing" }, /^bad-request .*missing.*CONSUL_HTTP_TOKEN_FILE/],
     [{ HTTP_ADDR: socket, HTTP_AUTH: "a:b" }, /^ok Basic YTpi$/],
     [{ HTTP_ADDR: `${socket}.missing` }, /^unavailable .*a\.sock\.missing/],
   ];
@@ -86,14 +86,14 @@ function tlsCases(): Case[] {
     [{ ...trusting, CAPATH: "missing" }, /^ok$/],
     [{ ...trusting, TLS_SERVER_NAME: "zz" }, /^unavailable .*\bzz\b.*Set CONSUL_TLS_SERVER_NAME/],
     [{ ...trusting, HTTP_ADDR: `http://${secure}`, HTTP_SSL: "true" }, /^ok$/],
-    [{ HTTP_SSL: "yes" }, /^invalid CONSUL_HTTP_SSL must/],
-    [{ ...trusting, CACERT: "empty" }, /^invalid .*Couldn't parse PEM.*CONSUL_CACERT/],
-    [{ ...trusting, ...pair, CLIENT_KEY: "" }, /^invalid both client cert and client key.*CONSUL_CLIENT_KEY/],
+    [{ HTTP_SSL: "yes" }, /^bad-request CONSUL_HTTP_SSL must/],
+    [{ ...trusting, CACERT: "empty" }, /^bad-request .*Couldn't parse PEM.*CONSUL_CACERT/],
+    [{ ...trusting, ...pair, CLIENT_KEY: "" }, /^bad-request both client cert and client key.*CONSUL_CLIENT_KEY/],
     ...["key-first.pem", "key-last.pem"].map(
       (file): Case => [{ ...trusting, CLIENT_CERT: file, CLIENT_KEY: file }, /^ok certified$/],
     ),
     [{ ...trusting, HTTP_ADDR: "unix://agent.sock", HTTP_SSL: "1" }, /^unavailable .*Set CONSUL_CLIENT_CERT/],
-    [{ ...trusting, ...pair, CLIENT_KEY: "server-key.pem" }, /^invalid .*does not match/],
+    [{ ...trusting, ...pair, CLIENT_KEY: "server-key.pem" }, /^bad-request .*does not match/],
   ];
 }
 
@@ -168,8 +168,8 @@ describe("the variables of the client", () => {
 
   it("the portable client refuses each variable that it cannot apply", () => {
     const names = "HTTP_TOKEN_FILE HTTP_AUTH HTTP_SSL_VERIFY CACERT CAPATH CLIENT_CERT CLIENT_KEY TLS_SERVER_NAME".split(" ");
-    const cases = names.map((name): Case => [{ HTTP_SSL: "1", [name]: "0" }, new RegExp(`^invalid CONSUL_${name} needs`)]);
-    return assertCases("node", "client.mjs", [...cases, [{ HTTP_ADDR: socket }, /^invalid .*unix:/]]);
+    const cases = names.map((name): Case => [{ HTTP_SSL: "1", [name]: "0" }, new RegExp(`^bad-request CONSUL_${name} needs`)]);
+    return assertCases("node", "client.mjs", [...cases, [{ HTTP_ADDR: socket }, /^bad-request .*unix:/]]);
   });
 
   it("the client reaches its agent while every thread of the pool is blocked", async () => {

@@ -31,7 +31,7 @@ const options = { shutdownDelay: 0, shutdownTimeout: ${waitLimit}, timeout: ${wa
   frozen && url.includes("/health/checks/") ? Response.json(frozen, { headers: { "X-Consul-Index": "1" } }) : fetch(url, init) };
 const consul = createClient(options);
 const listen = (handler = (_, response) => response.end("ok")) => createServer(handler).listen(0, "127.0.0.1");
-const lead = (signal) => new Promise((_, reject) => {
+const lead = ({ signal }) => new Promise((_, reject) => {
   signal.addEventListener("abort", () => { console.log("aborted"); reject(signal.reason); });
   console.log("leading");
 });
@@ -263,7 +263,7 @@ describe("the graceful shutdown of the client", () => {
   for (const [subject, source] of Object.entries({
     "nested locks": `const client = createClient({ ...options, shutdownTimeout: "10s" });
       await client.lock(name, () => client.lock(name + "/inner", lead));`,
-    "slow work, and a contender whose rejection is unhandled": `await consul.lock(name, (signal) => {
+    "slow work, and a contender whose rejection is unhandled": `await consul.lock(name, ({ signal }) => {
         consul.lock(name, lead);
         return lead(signal).catch(() => new Promise((done) => setTimeout(done, 1500)));
       });`,
@@ -297,7 +297,7 @@ describe("the graceful shutdown of the client", () => {
   it("register() rejects an app that has close() but no server as invalid", async () => {
     const program = start(`for (const app of [{ close() {} }, { server: {}, close() {} }, { stop: true }])
       await consul.register(app, { name }).catch(({ code }) => console.log(code));`);
-    assert.deepEqual(await program.ended(), [0, "invalid", "invalid", "invalid"]);
+    assert.deepEqual(await program.ended(), [0, "bad-request", "bad-request", "bad-request"]);
   });
 
   it("SIGTERM runs one shutdown for the clients of import and of require, so a lock outlasts the drain", async () => {

@@ -27,7 +27,7 @@ export default {
     command("code", () => { process.exitCode = 3; }),
     command("put", async ({ consul }) => console.log(await consul.kv.put("a", "b"))),
     command("flood", () => { for (let line = 0; line < 1000; line++) console.log("x".repeat(999)); }),
-    command("hold", ({ consul }) => consul.lock("lock", (signal) => new Promise((resolve) => {
+    command("hold", ({ consul }) => consul.lock("lock", ({ signal }) => new Promise((resolve) => {
       signal.addEventListener("abort", () => resolve());
       process.kill(process.pid, "SIGTERM");
     }))),
@@ -64,6 +64,13 @@ describe("the commands of plugins", () => {
     const given = await withTools("consul tools echo -s a one -b -i 3 -d 1m30s -l x -l y two");
     assert.deepEqual(JSON.parse(given.stdout), [{ s: "a", b: true, i: 3, d: 90_000, l: ["x", "y"] }, ["one", "two"]]);
     assert.deepEqual(JSON.parse((await withTools("consul tools echo")).stdout), [{ b: false, d: 2000, l: [] }, []]);
+  });
+
+  it("a plugin's command has the standard flags, and its client follows -datacenter", async () => {
+    const { stdout, stderr } = await withTools("consul put -h");
+    for (const flag of ["-datacenter", "-stale", "-token", "-http-addr", "-ca-file"])
+      assert.ok((stdout + stderr).includes(flag), flag);
+    assert.match((await withTools("consul put -datacenter elsewhere")).stderr, /No path to datacenter/);
   });
 
   it("a plugin's command sets the exit code, and fails for an error, a missing flag or a surplus argument", async () => {

@@ -67,7 +67,7 @@ it("register() makes an app listen on a free port only if it cannot have missed 
     { getActiveResourcesInfo: () => [] },
   ];
   for (const globals of [...unsure.map((process) => ({ process })), { process: having("PipeWrap"), Bun: {} }])
-    await assert.rejects(register(globals), { code: "invalid", message: /or a port/ });
+    await assert.rejects(register(globals), { code: "bad-request", message: /or a port/ });
   await assert.rejects(register({ process: having("PipeWrap") }), /it listens/);
   await assert.rejects(register({}, { port: 0 }), /it listens/);
 });

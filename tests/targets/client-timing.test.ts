@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { compileFunction } from "node:vm";
 import { transformSync } from "esbuild";
-import type { Client, ClientOptions } from "../../adapters/client/client.ts";
+import type { Client, ClientOptions, WorkContext } from "../../adapters/client/client.ts";
 import type { Timer } from "../../core/ports/clock.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { root } from "../support/program.ts";
@@ -63,7 +63,7 @@ describe("the built client", () => {
 
   it("proconsul/client rejects a malformed token without quoting it", async () => {
     const { consul } = stage((_, { headers }) => new Response("", { headers: headers! }), { token: "secret\n# comment" });
-    await assert.rejects(consul.request("/"), { code: "invalid", message: /^(?!.*secret)/s });
+    await assert.rejects(consul.request("/"), { code: "bad-request", message: /^(?!.*secret)/s });
   });
 
   it("proconsul/client sends a write only once, to an agent that has a leader", async () => {
@@ -127,7 +127,7 @@ describe("client.lock", () => {
       granting(({ host }) => (host === "c" ? respond([]) : silence)),
       { address: ["a", "b", "c"] },
     );
-    assert.equal(await consul.lock("k", (_, fence) => pass(100_000).then(() => fence)), 7);
+    assert.equal(await consul.lock("k", ({ fence }) => pass(100_000).then(() => fence)), 7);
     assert.equal(clock.pending, 0);
   });
 
@@ -135,7 +135,7 @@ describe("client.lock", () => {
     const slowly = () => new Promise<Response>((resolve) => clock.after(2000, () => resolve(respond([]))));
     const { consul, clock, pass } = stage(granting((): Promise<Response> => (clock.monotonic() === 3000 ? slowly() : silence)));
     let lostAt = 0;
-    const work = (signal: AbortSignal) => {
+    const work = ({ signal }: WorkContext) => {
       signal.onabort = () => (lostAt = clock.monotonic());
       return pass(20_000);
     };
@@ -175,7 +175,7 @@ describe("client.lock", () => {
     const { consul, pass } = stage((url, init) =>
       url.pathname.endsWith("/create") ? respond({ ID: sessions.shift() }) : agent(url, init),
     );
-    const [fence] = await Promise.all([consul.lock("k", (_, fence) => fence), pass(3000)]);
+    const [fence] = await Promise.all([consul.lock("k", ({ fence }) => fence), pass(3000)]);
     assert.deepEqual([fence, sessions], [7, []]);
   });
 });

@@ -50,7 +50,7 @@ export function normalizeBody(body: unknown): BodyInit | Promise<BodyInit> {
   if (!text.startsWith("[object ")) return text;
 
   const expected = "a string, bytes, a Blob, a standard FormData or a stream. Use JSON.stringify for an object";
-  throw new ConsulError("invalid", `options.body must be ${expected}`);
+  throw new ConsulError("bad-request", `options.body must be ${expected}`);
 }
 
 /**

@@ -1,5 +1,5 @@
 /** One call by service name, with all its attempts. The client that sends them is a parameter. */
-import { ConsulError } from "../errors.ts";
+import { ConsulError, describeError } from "../errors.ts";
 import { abortable, pause } from "../waiting.ts";
 import type { Endpoint, Outcome } from "./balancer.ts";
 import { type AttemptEvent, attemptChannel, retryChannel } from "./events.ts";
@@ -139,8 +139,8 @@ export class Call {
   errorOf({ outcome, cause }: AttemptError): ConsulError {
     const { method, service, host } = this.#last!.event;
     const reasons = {
-      "connect-failure": `could not connect (${cause})`,
-      reset: `failed, but the request may have arrived (${cause})`,
+      "connect-failure": `could not connect (${describeError(cause)})`,
+      reset: `failed, but the request may have arrived (${describeError(cause)})`,
       timeout: `got no response within the requestTimeout of ${this.#timeout} ms, but the request may have arrived`,
     };
 
@@ -196,7 +196,7 @@ export async function startCall(context: PickContext, request: CallRequest): Pro
   if (leavesRequestUnchanged) return new Call(context, request, plan, 0);
 
   throw new ConsulError(
-    "invalid",
+    "bad-request",
     `The route of "${request.url.service}" changes the path or headers. Call it with consul.fetch`,
   );
 }

@@ -2,6 +2,7 @@
 import { defined, listOf, nonEmpty, optionsOf, type Rules, rule, timeLimit } from "../../../core/values/rules.ts";
 import type { RegistrationOptions } from "../client.ts";
 import { createClientParts } from "../create.ts";
+import { withDefaults } from "../defaults.ts";
 import type { Platform } from "../platform.ts";
 import { addParticipant } from "../shutdown.ts";
 import { updateSignalListeners } from "../signals.ts";
@@ -49,18 +50,19 @@ function looksLikeServer(value: unknown): boolean {
 export function createFetchClient<OwnSender extends Sender>(
   given: FetchClientOptions | string,
   createSender: (options: FetchClientOptions, onPrepared: () => void) => OwnSender,
-  withDefaults = <Options extends FetchClientOptions>(options: Options): Options => options,
+  withEnvironment = <Options extends FetchClientOptions>(options: Options): Options => options,
   platform?: Platform,
 ): { readonly client: FetchClient; readonly context: PickContext; readonly sender: OwnSender } {
-  const options = withDefaults(parseClientOptions(fetchClientRules, given));
+  const options = withEnvironment(parseClientOptions(fetchClientRules, given));
   const { as, plaintext = [], idleTimeout = idleTimeoutDefault, requestTimeout = requestTimeoutDefault } = options;
   const { client, transport, tracked, lifecycle } = createClientParts(options, updateSignalListeners, platform);
-  const watches = new BlockingQueryCache(transport, idleTimeout, () => sender.suspend());
+  const forDiscovery = withDefaults(transport, options);
+  const watches = new BlockingQueryCache(forDiscovery, idleTimeout, () => sender.suspend());
 
   // A call that `close` has overtaken must not leave the watches of the certificates running.
   const sender: OwnSender = createSender(options, () => watches.checkIdle());
   const context = {
-    discovery: new Discovery(transport, watches),
+    discovery: new Discovery(forDiscovery, watches),
     sender,
     as,
     plaintext,

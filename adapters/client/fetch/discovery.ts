@@ -122,7 +122,10 @@ export class Discovery {
 
     const visibleRows = await get<readonly Row[]>(pathTo("/v1/health/service/", name));
     if (visibleRows.length === 0) {
-      return new ConsulError("refused", `The token may not see the instances of "${name}". Give it node:read for their nodes`);
+      return new ConsulError(
+        "permission-denied",
+        `The token may not see the instances of "${name}". Give it node:read for their nodes`,
+      );
     }
 
     let where = "";

@@ -1,7 +1,7 @@
 /** `pickEndpoint` and `watchEndpoint`, for programs that make their own connections. */
 import { abortSignal, nonEmpty, oneOf, type Rules } from "../../../core/values/rules.ts";
 import { parseArgument, parseOptions } from "../arguments.ts";
-import { ConsulError } from "../errors.ts";
+import { ConsulError, isRejection } from "../errors.ts";
 import type { Transport } from "../transport.ts";
 import { backOff, linkedAbortController } from "../waiting.ts";
 import { abortableWatch, type Watch } from "../watch.ts";
@@ -46,7 +46,7 @@ export function watchEndpoint(context: WatchContext, service: string, options?: 
   }
 
   function onError(error: unknown): undefined {
-    if (!(error instanceof ConsulError) || error.code === "invalid" || error.code === "refused") throw error;
+    if (!(error instanceof ConsulError) || isRejection(error)) throw error;
     if (error.code !== lastError) transport.report(error);
     lastError = error.code;
   }

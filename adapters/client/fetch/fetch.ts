@@ -22,7 +22,7 @@ export type * from "./types.ts";
 /**
  * Creates a client from options or from an address. It sends no request until it is used.
  *
- * @throws {ConsulError} `"invalid"` if an option is invalid. `as` and `tls` are invalid here,
+ * @throws {ConsulError} `"bad-request"` if an option is invalid. `as` and `tls` are invalid here,
  *   because they need Node, Bun or Deno.
  */
 export function createClient(options: FetchClientOptions | string = {}): FetchClient {

@@ -90,7 +90,7 @@ export function reportOutcome({ service, endpoint, instances }: PickResult, outc
 export function refuseMutualTls({ service, security }: Destination): void {
   if (security !== "mutual-tls") return;
   const advice = 'Use consul.fetch or consul.httpAgent(), or list the service in "plaintext"';
-  throw new ConsulError("invalid", `This client cannot use mutual TLS to "${service}". ${advice}`);
+  throw new ConsulError("bad-request", `This client cannot use mutual TLS to "${service}". ${advice}`);
 }
 
 function pickAmong(
@@ -122,5 +122,5 @@ async function instancesOf(discovery: Discovery, target: Target, isMutual: boole
   if (!isInMesh) return instances;
 
   const advice = 'Give createClient the option "as", on Node, Bun or Deno, and do not list the service in "plaintext"';
-  throw new ConsulError("invalid", `"${Service}" is in the mesh. ${advice}`);
+  throw new ConsulError("bad-request", `"${Service}" is in the mesh. ${advice}`);
 }

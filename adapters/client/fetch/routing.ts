@@ -148,7 +148,7 @@ function rewritePrefix(path: string, prefix: string, replacement: string): strin
 
   // "/public.." with the prefix "/public" would otherwise climb out of the replacement.
   if (dotSegmentPattern.test(result)) {
-    throw new ConsulError("invalid", `PrefixRewrite turns the path "${path}" into one with a dot segment`);
+    throw new ConsulError("bad-request", `PrefixRewrite turns the path "${path}" into one with a dot segment`);
   }
   return result;
 }
@@ -225,7 +225,7 @@ function compileComparison({ Exact, Prefix, Suffix, Regex }: ValueMatch): ((valu
   if (!Regex) return undefined;
 
   const compiled = compileRegex(`^(?:${Regex})$`);
-  if ("error" in compiled) throw new ConsulError("invalid", `A service-router has a bad expression: ${compiled.error}`);
+  if ("error" in compiled) throw new ConsulError("bad-request", `A service-router has a bad expression: ${compiled.error}`);
   return (value) => compiled.regex.test(value);
 }
 

@@ -1,5 +1,5 @@
 /** One attempt: where it goes, and what its failure proves. */
-import { ConsulError } from "../errors.ts";
+import { ConsulError, describeError } from "../errors.ts";
 import { delayMax, linkedAbortController } from "../waiting.ts";
 import type { Endpoint } from "./balancer.ts";
 import { isReplayable, withNativeBody } from "./body.ts";
@@ -32,14 +32,14 @@ export class AttemptError extends Error {
   readonly outcome: "connect-failure" | "timeout" | "reset";
 
   constructor(outcome: AttemptError["outcome"], cause?: unknown) {
-    super(`${cause ?? outcome}`, { cause });
+    super(describeError(cause ?? outcome), { cause });
     this.outcome = outcome;
   }
 }
 
 /** For the runtimes that have only `fetch`. */
 export function createFetchSender({ as, tls }: FetchClientOptions): Sender {
-  if (as || tls) throw new ConsulError("invalid", `The option "${as ? "as" : "tls"}" needs Node, Bun or Deno`);
+  if (as || tls) throw new ConsulError("bad-request", `The option "${as ? "as" : "tls"}" needs Node, Bun or Deno`);
 
   return {
     suspend() {},

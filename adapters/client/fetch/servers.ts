@@ -2,7 +2,7 @@
 import { boolean, type Rules } from "../../../core/values/rules.ts";
 import { parseOptions } from "../arguments.ts";
 import { registrationRules, splitChecks } from "../definition.ts";
-import { ConsulError } from "../errors.ts";
+import { ConsulError, describeError } from "../errors.ts";
 import { type Registration, register } from "../register.ts";
 import { type Lifecycle, rejectAsClosed } from "../shutdown.ts";
 import type { Transport } from "../transport.ts";
@@ -11,7 +11,7 @@ import { manageServer, type StoppableServer } from "./drain.ts";
 import { diagnostics } from "./events.ts";
 import type { HttpServer, ServerRegistrationOptions } from "./types.ts";
 
-const serverRules: Rules<ServerRegistrationOptions> = { ...registrationRules, signals: boolean };
+const serverRules: Rules<ServerRegistrationOptions> = { ...registrationRules, handleSignals: boolean };
 
 interface Bound {
   readonly address?: string;
@@ -66,18 +66,18 @@ export async function registerHttpServer(
   // An app of NestJS wraps one of Express or Fastify.
   const inner = (target as AnyServer | undefined)?.getHttpServer?.() ?? target;
   const app = (fastifyApps.get(inner) ?? inner) as AnyServer;
-  const { signals, ...options } = parseOptions(serverRules, given);
+  const { handleSignals, ...options } = parseOptions(serverRules, given);
   const isExpress = typeof target === "function" && app.listen;
   const isSupported = isExpress || isServer(app?.server ?? app);
 
   if (!isSupported || !options.name) {
     throw new ConsulError(
-      "invalid",
+      "bad-request",
       "register needs a server or an app of Express, Fastify or NestJS, and { name }. For Hono, Koa or Next.js, pass the server that runs the app",
     );
   }
 
-  if (signals === false) Object.assign(lifecycle.options, { signals });
+  if (handleSignals === false) Object.assign(lifecycle.options, { handleSignals });
   const running = isExpress ? expressServers.get(app) : (app.server ?? app);
   const server = running ?? (await listen(app, options));
 
@@ -118,12 +118,14 @@ function isServer(server: AnyServer | undefined): boolean {
 function listen(app: AnyServer, { address: host, port }: ServerRegistrationOptions): Promise<AnyServer> {
   // A second listener could expose an app that listens only on loopback.
   if (mayHaveMissedServers && port === undefined) {
-    throw new ConsulError("invalid", "register needs the result of app.listen(), or a port for the app to listen on");
+    throw new ConsulError("bad-request", "register needs the result of app.listen(), or a port for the app to listen on");
   }
 
   return new Promise((resolve, reject) => {
-    const fail = (cause: unknown) =>
-      reject(new ConsulError("invalid", `The app cannot listen (${cause}). Pass the result of app.listen()`, { cause }));
+    const fail = (cause: unknown): void => {
+      const message = `The app cannot listen (${describeError(cause)}). Pass the result of app.listen()`;
+      reject(new ConsulError("bad-request", message, { cause }));
+    };
 
     // node:cluster gives all workers the same free port, even those of different apps under PM2.
     const at = { host, port: port ?? 0, exclusive: !port };
@@ -145,7 +147,7 @@ async function boundOf(server: AnyServer, timeout: number): Promise<{ readonly a
 
   const bound = server.addr ?? (typeof server.address === "function" ? server.address() : server.address);
   if (typeof bound !== "object" || !bound?.port) {
-    throw new ConsulError("invalid", "The server does not listen on a TCP port. Call listen() before register()");
+    throw new ConsulError("bad-request", "The server does not listen on a TCP port. Call listen() before register()");
   }
 
   const address = bound.address ?? bound.hostname;

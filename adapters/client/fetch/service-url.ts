@@ -29,7 +29,7 @@ export function serviceUrlOf(input: string | URL, path?: string): ServiceUrl {
     // The error below does not quote the URL, which may hold a secret.
   }
 
-  throw new ConsulError("invalid", 'The URL of a call must look like "http://SERVICE/path", without port or credentials');
+  throw new ConsulError("bad-request", 'The URL of a call must look like "http://SERVICE/path", without port or credentials');
 }
 
 export function formatServiceUrl({ origin, pathname, search }: ServiceUrl): string {

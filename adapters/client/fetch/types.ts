@@ -61,7 +61,7 @@ export interface ServiceEndpoint {
   /**
    * Tells the balancer how a connection or a request ended, so that it can eject the instance.
    *
-   * @throws {ConsulError} `"invalid"` for an unknown outcome.
+   * @throws {ConsulError} `"bad-request"` for an unknown outcome.
    */
   report(outcome: Outcome): void;
 }
@@ -83,8 +83,8 @@ export type HttpServer =
 
 /** Without `address` and `port`, those on which the server listens are registered. */
 export interface ServerRegistrationOptions extends RegistrationOptions {
-  /** False turns off the option `signals` of the whole client. Default: that option stays. */
-  readonly signals?: boolean;
+  /** False turns off `handleSignals` for the whole client. Default: the client's option stays. */
+  readonly handleSignals?: boolean;
 }
 
 /** A client that also calls services by name, and registers HTTP servers. */
@@ -96,8 +96,9 @@ export interface FetchClient extends Client {
    * default up to 3 times. As with the global `fetch`, an error status is a normal response.
    *
    * @throws {ConsulError} `"unknown-service"` if the service is not registered, `"no-instance"` if
-   *   no instance is healthy, `"refused"` if the token may not read it, `"unavailable"` if the
-   *   agent or the last attempt failed, and `"invalid"` for a URL with a port or credentials.
+   *   no instance is healthy, `"permission-denied"` if the token may not read it, `"unavailable"`
+   *   if the agent or the last attempt failed, and `"bad-request"` for a URL with a port or
+   *   credentials.
    * @throws {TypeError} For a request or a redirect that the global `fetch` refuses, too.
    * @example
    * const response = await consul.fetch("http://orders/orders/7", { requestTimeout: "2s" });
@@ -108,7 +109,7 @@ export interface FetchClient extends Client {
   /**
    * Picks an instance as `fetch` would, for a program that makes its own connections.
    *
-   * @throws {ConsulError} As `fetch` does, and `"invalid"` if the service needs mutual TLS.
+   * @throws {ConsulError} As `fetch` does, and `"bad-request"` if the service needs mutual TLS.
    * @example
    * const { address, port } = await consul.pickEndpoint("redis");
    */
@@ -118,7 +119,7 @@ export interface FetchClient extends Client {
    * Yields one instance, and another whenever the program should reconnect. While there is none, it
    * calls `onError` and waits.
    *
-   * @throws {ConsulError} `"invalid"` or `"refused"`, as `pickEndpoint` does.
+   * @throws {ConsulError} `"bad-request"` or `"permission-denied"`, as `pickEndpoint` does.
    * @example
    * for await (const { host } of consul.watchEndpoint("redis")) console.log(host);
    */
@@ -130,8 +131,8 @@ export interface FetchClient extends Client {
   /**
    * Registers a server, and makes it part of the graceful shutdown.
    *
-   * @throws {ConsulError} `"invalid"` if the server does not listen on a TCP port, and `"closed"`
-   *   if it is already closing.
+   * @throws {ConsulError} `"bad-request"` if the server does not listen on a TCP port, and
+   *   `"closed"` if it is already closing.
    * @example
    * import { createServer } from "node:http";
    *

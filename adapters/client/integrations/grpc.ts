@@ -3,7 +3,7 @@
  * routes. So the resolver only selects a load balancer, and that picks an endpoint for each call.
  */
 import type * as Grpc from "@grpc/grpc-js";
-import { ConsulError } from "../errors.ts";
+import { ConsulError, describeError } from "../errors.ts";
 import type { Outcome } from "../fetch/balancer.ts";
 import { type Call, startCall } from "../fetch/call.ts";
 import { type PickContext, refuseMutualTls } from "../fetch/picker.ts";
@@ -45,7 +45,7 @@ const rpcs = new WeakMap<object, Rpc>();
 export function registerGrpcResolver(context: PickContext, module: object): void {
   const grpc = module as typeof Grpc;
   if (!grpc?.experimental?.statusOrFromValue) {
-    throw new ConsulError("invalid", "registerGrpcResolver() needs the module @grpc/grpc-js, version 1.14 or later");
+    throw new ConsulError("bad-request", "registerGrpcResolver() needs the module @grpc/grpc-js, version 1.14 or later");
   }
 
   const { registerResolver, registerLoadBalancerType, statusOrFromValue, CHANNEL_ARGS_CONFIG_SELECTOR_KEY } = grpc.experimental;
@@ -61,7 +61,7 @@ export function registerGrpcResolver(context: PickContext, module: object): void
     readonly updateResolution: () => void;
 
     constructor(target: Grpc.experimental.GrpcUri, listener: Grpc.experimental.ResolverListener, options: Grpc.ChannelOptions) {
-      if (target.authority && target.path) throw new ConsulError("invalid", 'The target must look like "consul:///SERVICE"');
+      if (target.authority && target.path) throw new ConsulError("bad-request", 'The target must look like "consul:///SERVICE"');
 
       const given = JSON.parse(options["grpc.service_config"] ?? "{}");
       const config = { methodConfig: [], ...given, loadBalancingConfig: [{ [scheme]: {} }] };
@@ -179,7 +179,7 @@ class LoadBalancer implements Grpc.experimental.LoadBalancer {
       rpc.result = { ...queued, pickResultType: COMPLETE, subchannel, onCallEnded };
       this.#update("READY");
     } catch (error) {
-      const failure = { code: status.UNAVAILABLE, details: `${error}`, metadata: new Metadata() };
+      const failure = { code: status.UNAVAILABLE, details: describeError(error), metadata: new Metadata() };
       rpc.result = { ...queued, pickResultType: TRANSIENT_FAILURE, status: failure };
       this.#update("TRANSIENT_FAILURE");
 

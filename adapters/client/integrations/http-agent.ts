@@ -56,7 +56,7 @@ export class ServiceAgent extends AgentBase {
     const { ca, cert, pfx, checkServerIdentity: check = checkServerIdentity } = options as ConnectionOptions;
     const hasTlsOptions = ca || cert || pfx || check !== checkServerIdentity;
     if (hasTlsOptions) {
-      throw new ConsulError("invalid", 'A request by service name takes no TLS options. Give createClient the option "tls"');
+      throw new ConsulError("bad-request", 'A request by service name takes no TLS options. Give createClient the option "tls"');
     }
 
     const scheme = secureEndpoint ? "https" : "http";

@@ -15,7 +15,8 @@ type Handler = Dispatcher.DispatchHandler;
 type Options = Dispatcher.DispatchOptions;
 
 export function composeDispatcher(context: PickContext, agent: object): Dispatcher {
-  const invalid = () => new ConsulError("invalid", "dispatcher() needs `new Agent()` of the package undici, version 7 or later");
+  const invalid = () =>
+    new ConsulError("bad-request", "dispatcher() needs `new Agent()` of the package undici, version 7 or later");
   if (typeof (agent as Partial<Dispatcher> | undefined)?.compose !== "function") throw invalid();
 
   return (agent as Dispatcher).compose((dispatch) => (options, handler) => {

@@ -76,7 +76,7 @@ function refuseEnterpriseVariables(env: Readonly<Record<string, string | undefin
     if (!value || value.toLowerCase() === "default") continue;
 
     throw new ConsulError(
-      "invalid",
+      "bad-request",
       `${name} is "${value}", but the client does not support this feature of Consul Enterprise. Unset it`,
     );
   }
@@ -102,7 +102,7 @@ function createReloader<Value>(
       if (value || last === undefined) last = value;
       isFailing = false;
     } catch (cause) {
-      const error = new ConsulError("invalid", `${messageOf(cause)}. Check ${variables.join(", ")}`);
+      const error = new ConsulError("bad-request", `${messageOf(cause)}. Check ${variables.join(", ")}`);
       if (last === undefined) throw error;
       if (!isFailing) report(error);
       isFailing = true;

@@ -18,8 +18,8 @@ export type * from "./types.ts";
 export interface NodeFetchClient extends FetchClient {
   /**
    * Returns an agent for axios, got, ws and `node:http` that treats each host as a service name. A
-   * request fails with `"invalid"` if it has its own TLS options, or if its route changes the path
-   * or the headers.
+   * request fails with `"bad-request"` if it has its own TLS options, or if its route changes the
+   * path or the headers.
    *
    * @example
    * import { get } from "node:http";
@@ -32,7 +32,7 @@ export interface NodeFetchClient extends FetchClient {
    * Takes `new Agent()` of undici, and returns a dispatcher that treats each host as a service
    * name. It does not support mutual TLS.
    *
-   * @throws {ConsulError} `"invalid"` if `agent` is not a dispatcher of undici 7 or later.
+   * @throws {ConsulError} `"bad-request"` if `agent` is not a dispatcher of undici 7 or later.
    */
   dispatcher<Dispatcher extends { readonly compose: unknown }>(agent: Dispatcher): Dispatcher;
 
@@ -40,7 +40,7 @@ export interface NodeFetchClient extends FetchClient {
    * Takes the module `@grpc/grpc-js`, and lets its channels use targets like "consul:///web". It
    * does not support mutual TLS.
    *
-   * @throws {ConsulError} `"invalid"` if `grpc` is not that module in version 1.14 or later.
+   * @throws {ConsulError} `"bad-request"` if `grpc` is not that module in version 1.14 or later.
    */
   registerGrpcResolver(grpc: { readonly experimental: object }): void;
 }
@@ -48,7 +48,7 @@ export interface NodeFetchClient extends FetchClient {
 /**
  * Creates a client that calls services by name. It sends no request until it is used.
  *
- * @throws {ConsulError} `"invalid"` if an option or a `CONSUL_*` variable is invalid.
+ * @throws {ConsulError} `"bad-request"` if an option or a `CONSUL_*` variable is invalid.
  * @example
  * import { createClient } from "proconsul/fetch";
  *

@@ -32,7 +32,7 @@ export const consulRules: Rules<ConsulClientOption> = {
 };
 
 export async function joinMesh(service: string, { consul = {} }: ConsulClientOption): Promise<MeshContext> {
-  if (!service) throw new ConsulError("invalid", 'This program needs a name: serve("web", …) or connect(…, { as: "web" })');
+  if (!service) throw new ConsulError("bad-request", 'This program needs a name: serve("web", …) or connect(…, { as: "web" })');
 
   const options = withEnvironment(parseClientOptions(clientRules, consul));
   const { transport, lifecycle } = createClientParts(options, updateSignalListeners, platform);

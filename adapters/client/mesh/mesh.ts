@@ -23,7 +23,7 @@ export type * from "./types.ts";
 /**
  * Creates a client from options or from an address. It sends no request until it is used.
  *
- * @throws {ConsulError} `"invalid"` if an option or a `CONSUL_*` variable is invalid.
+ * @throws {ConsulError} `"bad-request"` if an option or a `CONSUL_*` variable is invalid.
  * @example
  * import { createClient } from "proconsul/client";
  *
@@ -39,8 +39,8 @@ export function createClient(options: ClientOptions | string = {}): Client {
 /**
  * Prepares calls to a service over mutual TLS. Only on Node, Bun and Deno.
  *
- * @throws {ConsulError} `"refused"` or `"unavailable"` if the agent gives no certificate for
- *   `options.as`.
+ * @throws {ConsulError} `"permission-denied"` or `"unavailable"` if the agent gives no certificate
+ *   for `options.as`.
  * @example
  * import { connect } from "proconsul/client";
  *
@@ -58,8 +58,8 @@ export async function connect(service: string, options: ConnectOptions): Promise
  * Serves HTTP over mutual TLS, and registers the instance. The handler gets only the requests that
  * intentions allow. Only on Node, Bun and Deno.
  *
- * @throws {ConsulError} `"refused"` if the agent denies the certificate or the registration, and
- *   `"unavailable"` if no agent answers or the port cannot be bound.
+ * @throws {ConsulError} `"permission-denied"` if the agent denies the certificate or the
+ *   registration, and `"unavailable"` if no agent answers or the port cannot be bound.
  * @example
  * import { serve } from "proconsul/client";
  *

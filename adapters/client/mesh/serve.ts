@@ -96,7 +96,7 @@ function authorizingHandlers({ mesh, transport }: MeshContext, handler: Handler)
         const response = await handler(request as Request, caller);
         // A handler without types may return anything, and `Response.error()` has the status 0.
         if (response?.status > 0) return response;
-        throw new ConsulError("invalid", `The handler of "${mesh.service}" must return a Response with a status`);
+        throw new ConsulError("bad-request", `The handler of "${mesh.service}" must return a Response with a status`);
       } catch (error) {
         return fail(error, 500, "Internal Server Error");
       }

@@ -23,7 +23,7 @@ export interface Upstream {
    * Sends a request to a healthy instance. The URL's host does not select the service, so a path is
    * enough. Redirects are not followed.
    *
-   * @throws {ConsulError} `"no-instance"`, `"unavailable"` or `"refused"`.
+   * @throws {ConsulError} `"no-instance"`, `"unavailable"` or `"permission-denied"`.
    * @throws {TypeError} If the global `fetch` would refuse the request, too.
    */
   readonly fetch: (input: string | URL | Request, init?: RequestInit) => Promise<Response>;

@@ -26,7 +26,7 @@ export interface PluginCommand<Flags extends CommandFlags = CommandFlags> {
   readonly description?: string;
   /** The positional arguments for the usage line, such as "KEY [VALUE]". Default: none is taken. */
   readonly args?: string;
-  /** The flags by name, without the dash. Connection flags such as `-token` are always added. */
+  /** The flags by name, without the dash. Standard flags such as `-token` are always added. */
   readonly flags?: Flags;
   /**
    * Runs the command, which prints with `console.log`. Returns the exit code, or nothing for 0. If
@@ -70,7 +70,8 @@ export interface CommandContext<Flags extends CommandFlags = CommandFlags> {
   readonly args: readonly string[];
   /**
    * A client with the address, token and TLS settings of the connection flags and of the
-   * `CONSUL_HTTP_*` variables. It is closed when `run` has finished.
+   * `CONSUL_HTTP_*` variables. Its defaults follow `-datacenter` and `-stale`. It is closed when
+   * `run` has finished.
    */
   readonly consul: Client;
   /** Aborted at Ctrl-C and SIGTERM. The command then has 2 s to finish. */

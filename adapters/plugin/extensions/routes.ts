@@ -1,7 +1,7 @@
 /** `addRoute`: serves a part of the HTTP API with a function or a Hono app. */
 
 import { aclResources, isNamedResource } from "../../../core/acl/authorizer.ts";
-import { AgentError, messageOf } from "../../../core/errors/errors.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
 import { unmapIpv4 } from "../../../core/limits/client-network.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import { listOf, nonEmpty, oneOf, parseFields, type Rules, rule, string, typeOf } from "../../../core/values/rules.ts";
@@ -10,10 +10,8 @@ import { errorReply, HttpError } from "../../../plugins/http/reply.ts";
 import { anyCancel } from "../../../plugins/http/request.ts";
 import { type HttpRequest, httpRoutes, routeTableExtensionPoint } from "../../../plugins/http/route.ts";
 import { cleanPath } from "../../../plugins/http/target.ts";
-import { readToken } from "../../../plugins/http/token.ts";
 import type { Client } from "../../client/create.ts";
-import { ConsulError } from "../../client/errors.ts";
-import { createInProcessClient, type InProcessClient } from "../support/client.ts";
+import { createCallerClient } from "../support/caller.ts";
 import {
   hasResponse,
   isResponse,
@@ -52,8 +50,13 @@ export type RouteHandler = (request: Request, context: RouteContext) => Response
 /** The second argument of a {@link RouteHandler}. */
 export interface RouteContext {
   /**
-   * A client that acts with the token of the request. If the handler lets one of its errors pass,
-   * the caller gets that status, such as 403. The client is closed when the response has ended.
+   * A client that acts with the token of the request. Its defaults are the datacenter and the
+   * consistency that the request names, as with `?dc=` and `?stale`. If the handler lets one of its
+   * errors pass, the caller gets that status, such as 403. The client is closed when the response
+   * has ended.
+   *
+   * Reading this property throws an error with the status 400 if those parameters contradict each
+   * other, or if the request names a namespace, a partition or a peer.
    */
   readonly caller: Client;
   /** The percent-decoded path below that of the route: "a/b" for "/v1/example/a/b". */
@@ -197,35 +200,16 @@ async function readJson(request: Request): Promise<unknown> {
   }
 }
 
-function createRouteContext({ internals }: PluginScope, request: HttpRequest, ended: AbortSignal): RouteContext {
-  const connect = (): InProcessClient => {
-    const connection = createInProcessClient(internals, {
-      token: readToken(request) ?? "",
-      from: request.from,
-      onError: (error) => internals.logger.log("debug", "A background request of a caller failed", { error: messageOf(error) }),
-      intercept: (send) =>
-        send().catch((error: unknown) => {
-          throw error instanceof ConsulError ? withResponse(error, statusOf(error)) : error;
-        }),
-    });
-    abortWith(ended, { abort: () => void connection.disconnect() });
-    return connection;
-  };
-
-  let connection: InProcessClient | undefined;
+function createRouteContext(scope: PluginScope, request: HttpRequest, ended: AbortSignal): RouteContext {
+  let caller: Client | undefined;
   return {
     get caller() {
-      connection ??= connect();
-      return connection.client;
+      caller ??= createCallerClient(scope, request, ended);
+      return caller;
     },
     subpath: request.rest,
     remoteAddress: unmapIpv4(request.from.host),
   };
-}
-
-function statusOf({ code, status = 0 }: ConsulError): number {
-  if (status >= 400) return status;
-  return code === "invalid" ? 400 : 503;
 }
 
 /** Passes a body on until the request is aborted, and calls `end` however the body ends. */

@@ -7,20 +7,23 @@ import { runSoon } from "../../../core/ports/clock.ts";
 import type { Address } from "../../../core/ports/mod.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { inProcessHttpApiPoint } from "../../../plugins/http/route.ts";
+import { parseOptions } from "../../client/arguments.ts";
 import { type Client, createClientParts } from "../../client/create.ts";
 import { ConsulError } from "../../client/errors.ts";
-import type { Interceptor } from "../../client/transport.ts";
+import { type ClientOptions, clientRules, type Interceptor } from "../../client/transport.ts";
 
 /** The time that a client has to release its locks and to deregister its services. */
 const clientCloseTimeout: Millis = 2000;
 
-interface InProcessClientOptions {
+interface InProcessClientOptions extends Pick<ClientOptions, "datacenter" | "consistency"> {
   /** With "", the agent uses its default token. */
   readonly token: string;
   /** The address of the HTTP client on whose behalf the requests are made, if there is one. */
   readonly from?: Address;
   readonly onError: (error: Error) => void;
   readonly intercept?: Interceptor;
+  /** Sees the error of each call before its caller does, also that of an invalid argument. */
+  readonly onFailure?: (error: unknown) => void;
   /** Tells whether the client now has a watch, a lock or a registration. */
   readonly onActiveChange?: (isActive: boolean) => void;
 }
@@ -33,14 +36,14 @@ export interface InProcessClient {
 
 export function createInProcessClient(
   agent: Pick<InternalContext<unknown>, "extensions" | "runtime">,
-  { token, from, onError, onActiveChange, intercept = (send) => send() }: InProcessClientOptions,
+  { from, onFailure, onActiveChange, intercept = (send) => send(), ...given }: InProcessClientOptions,
 ): InProcessClient {
   let isConnected = true;
 
   const fetch = (url: string, { method, headers, body, signal }: RequestInit): Promise<Response> => {
     if (!isConnected) throw disconnectedError();
     const [api] = agent.extensions(inProcessHttpApiPoint);
-    if (api === undefined) throw new ConsulError("invalid", 'The client needs the plugin "http", which this agent lacks');
+    if (api === undefined) throw new ConsulError("bad-request", 'The client needs the plugin "http", which this agent lacks');
     return api.fetch(new Request(url, { method, headers, body, signal } as RequestInit), from);
   };
 
@@ -50,6 +53,8 @@ export function createInProcessClient(
     try {
       return await intercept(() => nextTurn().then(send), signal);
     } catch (error) {
+      // The errors of a watch do not pass through `observeFailures`.
+      onFailure?.(error);
       // The interceptor may have rejected without sending.
       await nextTurn();
       throw error;
@@ -58,15 +63,15 @@ export function createInProcessClient(
 
   // With an address, the client ignores the CONSUL_HTTP_* variables of the agent's environment.
   const options = {
+    ...parseOptions(clientRules, given),
     address: "http://agent",
-    token,
     fetch,
     intercept: interceptAndYield,
-    onError,
     shutdownDelay: 0,
     shutdownTimeout: clientCloseTimeout,
   };
-  const { client } = createClientParts(options, ({ participants }) => onActiveChange?.(participants.size > 0));
+  const parts = createClientParts(options, ({ participants }) => onActiveChange?.(participants.size > 0));
+  const client = onFailure ? observeFailures(parts.client, onFailure) : parts.client;
 
   return {
     client: { ...client, lock: (key, work, options) => handledIfClosed(client.lock(key, work, options)) },
@@ -75,6 +80,37 @@ export function createInProcessClient(
       isConnected = false;
     },
   };
+}
+
+function observeFailures(client: Client, onFailure: (error: unknown) => void): Client {
+  function fail(error: unknown): never {
+    onFailure(error);
+    throw error;
+  }
+
+  function observeCall(call: () => unknown): unknown {
+    try {
+      const result = call();
+      return result instanceof Promise ? result.catch(fail) : result;
+    } catch (error) {
+      return fail(error);
+    }
+  }
+
+  function observeMethods<Methods extends object>(methods: Methods): Methods {
+    const observed: Record<string, unknown> = {};
+    for (const [name, method] of Object.entries(methods)) {
+      if (typeof method === "function") observed[name] = (...args: unknown[]) => observeCall(() => method(...args));
+    }
+    return { ...methods, ...observed };
+  }
+
+  return observeMethods<Client>({
+    ...client,
+    kv: observeMethods(client.kv),
+    health: observeMethods(client.health),
+    service: (name, options) => observeMethods(client.service(name, options)),
+  });
 }
 
 export function disconnectedError(): ConsulError {

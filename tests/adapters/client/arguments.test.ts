@@ -9,7 +9,7 @@ import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { waitLimit } from "../../support/wait-limit.ts";
 
-/** A call that gets as far as a request rejects with "unavailable", not with "invalid". */
+/** A call that gets as far as a request rejects with "unavailable", not with "bad-request". */
 const offline = { fetch: () => Promise.reject(new Error("a request was sent")) };
 const consul = createClient(offline);
 const { kv } = consul;
@@ -42,7 +42,7 @@ describe("the arguments of the client", () => {
     ["a body for GET", /body/, consul.request, "/v1/txn", { body: [] }],
     ["an object in a query", /query.a/, consul.request, "/v1/x", { query: { a: {} } }],
     ["swapped arguments of lock", /work must/, consul.lock, "a", {}, work],
-    ["a datacenter for lock", /"datacenter"/, consul.lock, "a", work, { datacenter: "dc2" }],
+    ["a consistency for lock", /"consistency"/, consul.lock, "a", work, { consistency: "stale" }],
     ["a wait without a unit", /wait/, consul.lock, "a", work, { wait: "10" }],
     ["seconds as the ttl of a lock", /ttl/, consul.lock, "a", work, { ttl: 15 }],
     ["a Map as the value of a lock", /value/, consul.lock, "a", work, { value: new Map() }],
@@ -57,11 +57,11 @@ describe("the arguments of the client", () => {
   ];
   for (const [flaw, message, ...call] of rejected)
     it(`the client rejects ${flaw} before it sends anything`, () =>
-      assert.rejects(untyped(...call), { code: "invalid", message }));
+      assert.rejects(untyped(...call), { code: "bad-request", message }));
 
   it("createClient() and service() throw for options that cannot work", () => {
     for (const options of ["", null, "a:undefined", { address: [] }, { token: 1 }, { timeout: 0 }, { as: undefined }])
-      assert.throws(() => untyped(createClient, options), { code: "invalid" });
+      assert.throws(() => untyped(createClient, options), { code: "bad-request" });
     assert.throws(() => untyped(createClient, { host: "a" }), /nearest is "address"/);
     assert.throws(() => untyped(consul.service, "a", { tag: "v2" }), /nearest is "tags"/);
   });
@@ -71,7 +71,7 @@ describe("the arguments of the client", () => {
     const values = [...objects, new ReadableStream(), new Readable(), work, Symbol("a"), 1n, Number.NaN];
     const nested = [...values, new Blob([]), new Uint8Array(1)].map((value) => ({ a: [value] }));
     for (const value of [...values, ...nested, undefined, [undefined]])
-      await assert.rejects(untyped(kv.put, "a", value), { code: "invalid" });
+      await assert.rejects(untyped(kv.put, "a", value), { code: "bad-request" });
   });
 
   it("the client reads a duration as the agent does", () => {
@@ -113,7 +113,7 @@ describe("the arguments of an embedded agent", () => {
 
     const wrongChecks = [{ http }, {}, { http, interval: 10 }, { ttl: Infinity }].map((check) => ({ check }));
     for (const flaw of [...wrongChecks, { tags: "v2" }, { port: undefined }, { port: 0.5 }, { weights: { passing: 0 } }]) {
-      await assert.rejects(untyped(register, { name: "a", ...flaw }), { code: "invalid" });
+      await assert.rejects(untyped(register, { name: "a", ...flaw }), { code: "bad-request" });
       await assert.rejects(untyped(agent.local.registerService, { name: "a", ...flaw }), { name: "AgentError" });
     }
   });

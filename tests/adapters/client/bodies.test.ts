@@ -54,7 +54,7 @@ it("consul.fetch sends each kind of body as it was at the call, and can repeat a
 it("consul.fetch refuses a used body, a plain object, a body for GET or HEAD, and wrong options", async () => {
   for (const body of [{ locked: true }, { readableDidRead: true }]) await assert.rejects(post(body), /already been read/);
   await assert.rejects(post("a", { ...asRequest, bodyUsed: true }), /already been read/);
-  for (const body of [new Map(), { getAll() {} }]) await assert.rejects(post(body), { code: "invalid" });
+  for (const body of [new Map(), { getAll() {} }]) await assert.rejects(post(body), { code: "bad-request" });
   for (const method of ["get", "HEAD"]) {
     await assert.rejects(post("", { method }), /cannot have a body/);
     assert.deepEqual((await post("a", { ...asRequest, method: method.toUpperCase() })).body, null);

@@ -24,7 +24,7 @@ export class FakeAgent {
   intercept: (request: AgentRequest) => unknown = () => {};
   readonly options = {
     address: "a",
-    signals: false,
+    handleSignals: false,
     fetch: (url: string, init: RequestInit) => this.#answer(new URL(url), init),
     onError: (error: Error) => void this.errors.push(error),
   };

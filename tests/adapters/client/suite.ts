@@ -9,6 +9,7 @@ import {
   createClient,
   type HealthOptions,
   type Watch,
+  type WorkContext,
 } from "../../../adapters/client/client.ts";
 import { waitLimit } from "../../support/wait-limit.ts";
 
@@ -91,7 +92,7 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
   async "proconsul/client kv.watch yields exact flags, and lock() refuses to erase them"({ kv, lock }) {
     await kv.put("only-flags", "", { flags: 3304740253564472345n });
     same(`${(await until(kv.watch("only-flags"), () => true))?.flags}`, "3304740253564472345");
-    same(await codeOf(lock("only-flags", () => {})), "invalid");
+    same(await codeOf(lock("only-flags", () => {})), "bad-request");
   },
 
   async "proconsul/client kv.transaction writes, checks, reads and deletes keys together"({ kv }) {
@@ -125,7 +126,7 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
     const write = { verb: "set", key: "undone", value: 1 } as const;
     const result = await kv.transaction([write, { verb: "get", key: "absent" }]);
     same(result, { ok: false, errors: [{ position: 1, verb: "get", key: "absent", message: `key "absent" doesn't exist` }] });
-    same(await codeOf(kv.transaction(new Array(200).fill(write))), "refused");
+    same(await codeOf(kv.transaction(new Array(200).fill(write))), "bad-request");
     same(await kv.get("undone"), undefined);
   },
 
@@ -185,7 +186,7 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
 
   async "proconsul/client KV stores a Blob, and keeps a value when the function of kv.update returns nothing"({ kv }) {
     await kv.put("blob", new Blob(["hello"]));
-    same([await codeOf(kv.update("blob", () => undefined as never)), (await kv.get("blob"))?.text], ["invalid", "hello"]);
+    same([await codeOf(kv.update("blob", () => undefined as never)), (await kv.get("blob"))?.text], ["bad-request", "hello"]);
   },
 
   async "proconsul/client register() sends weights and check definitions, and updates a TTL check without an ID"(consul) {
@@ -215,13 +216,13 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
   },
 
   async "proconsul/client reports invalid paths, unknown datacenters and missing instances by error code"(consul) {
-    same(await codeOf(consul.kv.put("", "")), "invalid");
+    same(await codeOf(consul.kv.put("", "")), "bad-request");
     for (const path of ["/v1/kv/a//b", "/v1/kv/../agent/self", "/v1/kv/a/%2E", "/v1/kv/a\\b", "/v1/kv/a#b"])
-      same(await codeOf(consul.request(path)), "invalid");
-    same(await codeOf(connect({ address: "http://proxy.test/consul" }).kv.get("../acl/tokens")), "invalid");
-    same(await codeOf(consul.request(".example.com/")), "invalid");
-    same(await codeOf(consul.watch("/v1/status/leader").next()), "invalid");
-    same(await codeOf(consul.watch("/v1/nothing").next()), "refused");
+      same(await codeOf(consul.request(path)), "bad-request");
+    same(await codeOf(connect({ address: "http://proxy.test/consul" }).kv.get("../acl/tokens")), "bad-request");
+    same(await codeOf(consul.request(".example.com/")), "bad-request");
+    same(await codeOf(consul.watch("/v1/status/leader").next()), "bad-request");
+    same(await codeOf(consul.watch("/v1/nothing").next()), "not-found");
     same(await codeOf(consul.kv.get("a", { datacenter: "nowhere" })), "unavailable");
     same(await codeOf(consul.service("nothing").pick()), "no-instance");
   },
@@ -281,12 +282,14 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
 
   async "proconsul/client lock() runs holders one at a time with rising fencing tokens, and leaves no session"(consul) {
     const steps: number[] = [];
-    const work = (value: string) => async (_: AbortSignal, fence: number) => {
-      steps.push(fence);
-      same((await consul.kv.get("turns"))?.text, value);
-      steps.push(fence);
-      return value;
-    };
+    const work =
+      (value: string) =>
+      async ({ fence }: WorkContext) => {
+        steps.push(fence);
+        same((await consul.kv.get("turns"))?.text, value);
+        steps.push(fence);
+        return value;
+      };
     const names = ["a", "b", "c"];
     same(await Promise.all(names.map((value) => consul.lock("turns", work(value), { ...lasting, value }))), names);
     same([steps, new Set(steps).size], [steps.toSorted((left, right) => left - right), 3]);
@@ -299,7 +302,7 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
   async "proconsul/client lock() stays held until cancelled work settles, and is released when the work throws"(consul) {
     const cancel = new AbortController();
     const tryOnce = () => codeOf(consul.lock("once", () => {}, { ...lasting, wait: 0 }));
-    const work = async (signal: AbortSignal) => {
+    const work = async ({ signal }: WorkContext) => {
       cancel.abort("enough");
       same(await tryOnce(), "contended");
       signal.throwIfAborted();
@@ -309,7 +312,7 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
   },
 
   async "proconsul/client lock() aborts the holder with lock-lost when its key is deleted"(consul) {
-    const work = (signal: AbortSignal) => consul.kv.delete("deleted").then(() => aborted(signal));
+    const work = ({ signal }: WorkContext) => consul.kv.delete("deleted").then(() => aborted(signal));
     same(await codeOf(consul.lock("deleted", work, lasting)), "lock-lost");
   },
 
@@ -319,11 +322,11 @@ const cases: Record<string, (consul: Client, address: string) => Promise<void>> 
   ) {
     let isCut = false;
     let seenByNext: unknown;
-    const work = async (signal: AbortSignal, fence: number) => {
+    const work = async ({ signal, fence }: WorkContext) => {
       isCut = true;
       const { session } = (await consul.kv.get("split"))!;
       if (session) await consul.request(`/v1/session/destroy/${session}`, { method: "PUT" });
-      seenByNext = await consul.lock("split", (_, next) => [signal.aborted, next > fence], lasting);
+      seenByNext = await consul.lock("split", (next) => [signal.aborted, next.fence > fence], lasting);
     };
     same(await codeOf(behindCable(address, () => isCut).lock("split", work, { ttl: 900 })), "lock-lost");
     same(seenByNext, [true, true]);

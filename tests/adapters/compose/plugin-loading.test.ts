@@ -266,12 +266,16 @@ describe("a plugin in the configuration", () => {
   it("a module gets the running program's own packages, and cannot take the name of a plugin object", async () => {
     await using folder = folderWith({
       "a.mjs": `import { definePlugin } from "proconsul/plugin"; import { ConsulError } from "proconsul/client";
-        export default definePlugin({ name: new ConsulError("invalid", "").code })`,
+        export default definePlugin({ name: new ConsulError("bad-request", "").code })`,
     });
     const added: string[] = [];
     const uncaught = { addModule: async ({ source }: { source: string }) => void added.push(source), addObject() {} };
-    const [module] = await loadForAgent([{ module: folder.at("a.mjs") }], { runtime: real, takenNames: ["invalid"], uncaught });
-    assert.match(module?.status.current().lastError?.message ?? "", /another plugin is named "invalid"/);
+    const [module] = await loadForAgent([{ module: folder.at("a.mjs") }], {
+      runtime: real,
+      takenNames: ["bad-request"],
+      uncaught,
+    });
+    assert.match(module?.status.current().lastError?.message ?? "", /another plugin is named "bad-request"/);
     assert.deepEqual([module?.plugin, added], [undefined, [folder.at("a.mjs")]]);
   });
 

@@ -107,7 +107,7 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
   async "consul.fetch rejects unknown services, invalid URLs and malformed instance addresses"({ consul, list }) {
     assert.equal(await codeOf(consul.fetch("http://localhost/")), "unknown-service");
     for (const url of ["/path", "http://web:80a/", "http://web:81/", "ftp://web/", "http://a:b@web/"])
-      assert.equal(await codeOf(consul.fetch(url)), "invalid", url);
+      assert.equal(await codeOf(consul.fetch(url)), "bad-request", url);
     await list("odd", "odd", 80, { Address: "127.0.0.1:8500/v1/agent/self?" });
     assert.equal(await codeOf(consul.fetch("http://odd/")), "no-instance");
   },
@@ -184,7 +184,7 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
     await configure("service-router", "front", { Routes });
     const get = (path: string, init?: RequestInit) => said(`http://front${path}`, init);
     assert.deepEqual([await get("/adminx?a=1"), await get("/admin", { method: "POST" })], ["admin /inner/x?a=1", "front /admin"]);
-    assert.equal(await codeOf(get("/admin../secret")), "invalid");
+    assert.equal(await codeOf(get("/admin../secret")), "bad-request");
     assert.deepEqual([await get("/12"), await get("/12a"), await get("/?debug")], ["admin /12", "front /12a", "admin /?debug"]);
     assert.deepEqual(
       [await get("/", { headers: { role: "root" } }), await get("/", { headers: { role: "guest1" } })],

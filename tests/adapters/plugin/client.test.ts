@@ -1,10 +1,12 @@
 /** Which calls a plugin's client repeats, and for how long. */
 
 import { ConsulError } from "../../../adapters/client/errors.ts";
+import type { Client } from "../../../adapters/plugin/mod.ts";
 import { ownerOfError } from "../../../adapters/plugin/support/status.ts";
 import { aclNotBootstrappedError, unknownTokenError } from "../../../core/acl/denial.ts";
 import { dialPrefix, noKnownServersMessage } from "../../../core/errors/errors.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
+import { parseQueryString } from "../../../plugins/http/query-string.ts";
 import { httpRoutes, notRunningMessage } from "../../../plugins/http/route.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { hosted } from "./hosted.ts";
@@ -160,32 +162,71 @@ describe("a plugin's client", () => {
   });
 });
 
+/** Sends one request to a route that makes a call with its `caller`. */
+async function throughRoute(call: (caller: Client) => unknown, query = "", respond?: () => Response | Promise<Response>) {
+  const { host, api, start, pass, status } = await hosted(({ addRoute }) =>
+    addRoute({ path: "/v1/own", handler: async (_, { caller }) => Response.json(await call(caller)) }),
+  );
+  if (respond) api.respond = respond;
+  await start();
+
+  const request = {
+    method: "GET",
+    path: "/v1/own",
+    target: "/v1/own",
+    origin: () => "http://localhost",
+    rest: "",
+    from: { host: "" },
+    cancel: new CancelSource(),
+    header: () => undefined,
+    headers: () => [],
+    query: parseQueryString(query),
+  };
+  const response = host.extensions(httpRoutes)[0]?.handle(request as never) as Promise<Response>;
+  await pass(10_000);
+
+  assert.equal(status().errorCount, 0);
+  return { response: await response, sent: api.requests.map(({ url }) => new URL(url).search) };
+}
+
 describe("the caller client of a route", () => {
-  const throwing = (code: "invalid" | "unavailable") => () => Promise.reject(new ConsulError(code, "no"));
+  const throwing = (code: "bad-request" | "unavailable") => () => Promise.reject(new ConsulError(code, "no"));
   for (const [failure, respond, expected] of [
     ["a response with 400", () => new Response("no", { status: 400 }), 400],
     ["a response with 429", () => new Response("no", { status: 429 }), 429],
-    ["an invalid request", throwing("invalid"), 400],
+    ["an invalid request", throwing("bad-request"), 400],
     ["an agent that is unavailable", throwing("unavailable"), 503],
   ] as const)
     it(`a route that lets the failure of ${failure} pass responds with ${expected}`, async () => {
-      const { host, api, start, pass, status } = await hosted(({ addRoute }) =>
-        addRoute({ path: "/v1/own", handler: async (_, { caller }) => Response.json(await caller.kv.put("a", "b")) }),
-      );
-      api.respond = respond;
-      await start();
-      const headers = { header: () => undefined, headers: () => [], query: new URLSearchParams() };
-      const request = {
-        method: "GET",
-        path: "/v1/own",
-        target: "/v1/own",
-        origin: () => "http://localhost",
-        rest: "",
-        from: { host: "" },
-        cancel: new CancelSource(),
-      };
-      const response = host.extensions(httpRoutes)[0]?.handle({ ...request, ...headers } as never) as Promise<Response>;
-      await pass(10_000);
-      assert.deepEqual([(await response).status, status().errorCount], [expected, 0]);
+      const { response } = await throughRoute(({ kv }) => kv.put("a", "b"), "", respond);
+      assert.equal(response.status, expected);
+    });
+
+  it("a route that passes an empty name to its caller responds with 400 and the reason", async () => {
+    for (const [call, message] of [
+      [({ kv }: Client) => kv.get(""), "The key must be non-empty"],
+      [({ lock }: Client) => lock("", () => {}), "The key must be non-empty"],
+      [({ service }: Client) => service(""), "The name of the service must be non-empty"],
+    ] as const) {
+      const { response } = await throughRoute(call);
+      assert.deepEqual([response.status, await response.text()], [400, message]);
+    }
+  });
+
+  for (const [query, expected] of Object.entries({
+    "dc=dc2&stale": "?dc=dc2&stale=",
+    "datacenter=dc2&consistent": "?dc=dc2&consistent=",
+    "stale&max_stale=5s": "?leader=",
+    "dc=dc1&index=7&pretty&ns=default": "",
+  }))
+    it(`the caller of a route reads with "${expected}" after a request with ?${query}`, async () => {
+      const { sent } = await throughRoute(({ request }) => request("/v1/kv/a"), query);
+      assert.deepEqual(sent, [expected]);
+    });
+
+  for (const query of ["stale&consistent", "ns=team", "partition=eu", "peer=other"])
+    it(`a route that uses its caller responds to ?${query} with 400`, async () => {
+      const { response, sent } = await throughRoute(({ kv }) => kv.put("a", "b"), query);
+      assert.deepEqual([response.status, sent], [400, []]);
     });
 });

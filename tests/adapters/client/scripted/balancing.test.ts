@@ -57,10 +57,10 @@ itInVirtualTime("consul.fetch rewrites the matched part of a path, and refuses a
     ["/c", "/z/c"],
   ])
     assert.deepEqual((await call(`http://web${given}`)).path, sent);
-  for (const path of ["b.", "b%2E./c"]) await assert.rejects(call(`http://web/${path}`), { code: "invalid" });
+  for (const path of ["b.", "b%2E./c"]) await assert.rejects(call(`http://web/${path}`), { code: "bad-request" });
   agent.route({ Routes: [route({ PathRegex: "(" }, "")] });
   await sleep(100);
-  await assert.rejects(call(), { code: "invalid", message: /bad expression/ });
+  await assert.rejects(call(), { code: "bad-request", message: /bad expression/ });
 });
 
 itInVirtualTime("consul.fetch applies the header changes of a split before those of its route", async () => {
@@ -363,7 +363,7 @@ itInVirtualTime("consul.fetch fails over past a peer or a failure, but not past 
   for (const [Target, statuses, expected] of [
     [{ Peer: "p" }, {}, "other"],
     [{}, { web: 500 }, "other"],
-    [{}, { web: 403 }, "refused"],
+    [{}, { web: 403 }, "permission-denied"],
     [{}, { web: 500, other: 403 }, "unavailable"],
   ] as const) {
     const { agent, call } = createSite();

@@ -43,7 +43,7 @@ itInVirtualTime(
     const { service, address, security } = await after([{ Service: "DB" }, lower]);
     assert.deepEqual([service, address, security], ["db", "h2", "mutual-tls"]);
     assert.deepEqual((await after([lower, {}])).service, "db");
-    await assert.rejects(consul.watchEndpoint("Db").next(), { code: "invalid" });
+    await assert.rejects(consul.watchEndpoint("Db").next(), { code: "bad-request" });
     await assert.rejects(after([{}]), { code: "no-instance" });
     assert.deepEqual((await call("http://other")).security, "none");
     agent.list("other", [{}], "connect");
@@ -51,7 +51,7 @@ itInVirtualTime(
     assert.deepEqual((await call("https://other")).security, "mutual-tls");
     agent.list("other", [], "connect");
     await sleep(100);
-    await assert.rejects(call("http://other"), { code: "invalid" });
+    await assert.rejects(call("http://other"), { code: "bad-request" });
   },
 );
 
@@ -95,7 +95,7 @@ itInVirtualTime("consul.fetch explains an empty list, and asks for the reason at
   for (const _ of range(2)) await assert.rejects(call("http://secret"), { status: 403 });
   assert.deepEqual(agent.take(/defaults\/secret/).length, 1);
   agent.set("catalog/services", { consul: [], WEB: [] });
-  await assert.rejects(call(), { code: "refused", message: /node:read/ });
+  await assert.rejects(call(), { code: "permission-denied", message: /node:read/ });
   agent.intercept = ({ line }) => line.endsWith("service/web?dc=d") && Response.json([{}]);
   await sleep(1000);
   await assert.rejects(call(), { code: "no-instance", message: /instance in the subset f$/ });
@@ -264,7 +264,7 @@ itInVirtualTime(
       );
     }
     agent.intercept = () => status(403);
-    await assert.rejects(watch.next(), { code: "refused" });
+    await assert.rejects(watch.next(), { code: "permission-denied" });
     assert.throws(() => consul.watchEndpoint(""), /service must/);
   },
 );

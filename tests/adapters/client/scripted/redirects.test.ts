@@ -19,7 +19,7 @@ itInVirtualTime("consul.fetch reads the URL of a service as leniently as fetch, 
     assert.deepEqual([url, type, redirected], [expected, "basic", false]);
   }
   for (const url of ["xhttp://web", "http://web:1", "http://web@a", "http://web:a@service", "http://%"])
-    await assert.rejects(consul.fetch(url), { code: "invalid" });
+    await assert.rejects(consul.fetch(url), { code: "bad-request" });
 });
 
 itInVirtualTime("consul.fetch puts the service into a Location that names its instance, and keeps any other", async () => {
@@ -191,7 +191,7 @@ itInVirtualTime(
       assert.deepEqual((await consul.fetch("http://web/")).url, "");
     await consul.close();
     assert.deepEqual(pendingTimers(), 0);
-    assert.throws(() => createClient({ as: "me" }), { code: "invalid" });
+    assert.throws(() => createClient({ as: "me" }), { code: "bad-request" });
     assert.throws(() => createClient({ tls: {} }), /"tls" needs/);
   },
 );

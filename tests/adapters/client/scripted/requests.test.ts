@@ -28,11 +28,11 @@ itInVirtualTime("the client completes an address from its option or its variable
     for (const CONSUL_HTTP_SSL of words)
       assert.deepEqual(await urlOf(undefined, { CONSUL_HTTP_SSL }), `${scheme}://127.0.0.1:8500/x`);
   for (const CONSUL_HTTP_SSL of ["yes", "truest", "off"])
-    await assert.rejects(urlOf(undefined, { CONSUL_HTTP_SSL }), { code: "invalid" });
+    await assert.rejects(urlOf(undefined, { CONSUL_HTTP_SSL }), { code: "bad-request" });
   for (const address of ["ftp://a", "xhttp://a", "a?b", "a#b", "u@a", "a/b c", "unix://", ["a", "b:c"]])
-    await assert.rejects(urlOf(address), { code: "invalid", message: /^address must/ });
+    await assert.rejects(urlOf(address), { code: "bad-request", message: /^address must/ });
   await assert.rejects(urlOf(undefined, { CONSUL_HTTP_ADDR: "a:b" }), /CONSUL_HTTP_ADDR must/);
-  await assert.rejects(urlOf("unix:///a"), { code: "invalid", message: /needs the build/ });
+  await assert.rejects(urlOf("unix:///a"), { code: "bad-request", message: /needs the build/ });
 });
 
 itInVirtualTime(
@@ -43,7 +43,7 @@ itInVirtualTime(
     )) {
       const env = { CONSUL_HTTP_SSL: "1", CONSUL_HTTP_SSL_VERIFY: "true", [`CONSUL_${name}`]: "False" };
       replace(test, globalThis, { process: Object.create(process, { env: { value: env } }) });
-      assert.throws(() => createClient(), { code: "invalid", message: new RegExp(`^CONSUL_${name} needs`) });
+      assert.throws(() => createClient(), { code: "bad-request", message: new RegExp(`^CONSUL_${name} needs`) });
       createClient(name === "HTTP_TOKEN_FILE" ? { token: "" } : { fetch });
       createClient("https://a");
       env.CONSUL_HTTP_SSL = "0";
@@ -93,14 +93,20 @@ itInVirtualTime("the client escapes only those slashes of a key that a URL would
     assert.deepEqual(urls.pop(), `http://agent/v1/kv/${path}`);
   }
   await consul.request("/a?b=//");
-  for (const path of ["/a/..?b", "/a\tb"]) await assert.rejects(consul.request(path), { code: "invalid" });
+  for (const path of ["/a/..?b", "/a\tb"]) await assert.rejects(consul.request(path), { code: "bad-request" });
 });
 
 itInVirtualTime(
   "the client tells a refusal from a temporary failure, and takes only an empty 404 of a read for a missing key",
   async () => {
     const { agent, consul } = start();
-    for (const [code, statuses] of Object.entries({ refused: [302, 403, 404, 499], unavailable: [200, 429, 500, 503] }))
+    const statusesByCode = {
+      "bad-request": [302, 400, 413, 499],
+      "permission-denied": [401, 403],
+      "not-found": [404],
+      unavailable: [429, 500, 503],
+    };
+    for (const [code, statuses] of Object.entries(statusesByCode))
       for (const number of statuses) {
         agent.intercept = () => status(number, "x".repeat(300));
         await assert.rejects(consul.kv.get("k"), {
@@ -111,12 +117,35 @@ itInVirtualTime(
         });
       }
     agent.intercept = ({ line }) => status(line.endsWith("denied") ? 403 : 404);
-    for (const call of [() => consul.kv.delete("k"), () => consul.request("/v1/a"), () => consul.kv.get("denied")])
-      await assert.rejects(call, { code: "refused" });
+    for (const call of [() => consul.kv.delete("k"), () => consul.request("/v1/a")])
+      await assert.rejects(call, { code: "not-found" });
+    await assert.rejects(consul.kv.get("denied"), { code: "permission-denied" });
     agent.intercept = () => Promise.reject("broken");
     await assert.rejects(consul.kv.get("k"), { code: "unavailable", cause: "broken" });
   },
 );
+
+itInVirtualTime("the client's error shows the reasons that are nested in a failure of fetch", async () => {
+  const { agent, consul } = start();
+  const cause = new AggregateError([new Error("refused at ::1"), new Error("refused at 127.0.0.1")]);
+  agent.intercept = () => Promise.reject(new TypeError("fetch failed", { cause }));
+  await assert.rejects(consul.kv.get("k"), /fetch failed: refused at ::1; refused at 127.0.0.1/);
+});
+
+itInVirtualTime("the client returns a body that is not JSON only on request, and never quotes it", async () => {
+  const { agent, consul } = start();
+  agent.intercept = () => status(200, "secret");
+  await assert.rejects(consul.kv.get("k"), { code: "unavailable", message: /^(?!.*secret)/ });
+  for (const call of [() => consul.request("/v1/kv/k?raw"), () => consul.watch("/v1/kv/k?raw").next()])
+    await assert.rejects(call, { code: "bad-request", message: /^(?!.*secret).*responseType/ });
+  assert.equal(await consul.request("/v1/kv/k?raw", { responseType: "text" }), "secret");
+
+  const bytes = new Uint8Array([31, 139, 255]);
+  agent.intercept = () => new Response(bytes);
+  assert.deepEqual(await consul.request("/v1/snapshot", { responseType: "bytes" }), bytes);
+  agent.intercept = () => status(403, "denied");
+  await assert.rejects(consul.request("/v1/snapshot", { responseType: "bytes" }), /403: denied/);
+});
 
 itInVirtualTime("a request of the client ends at its timeout or with its signal, and leaves no listener", async () => {
   const { agent, consul } = start({ address: ["a", "b"] });
@@ -201,7 +230,7 @@ itInVirtualTime("kv.update creates a missing key with cas=0, and gives up after 
   );
   assert.deepEqual(
     agent.takeLines(),
-    range(16).flatMap(() => ["GET kv/k?dc=d", "PUT kv/k?dc=d&cas=0"]),
+    range(16).flatMap(() => ["GET kv/k?dc=d&leader=", "PUT kv/k?dc=d&cas=0"]),
   );
   assert.ok(now() > 25_000);
 });
@@ -279,7 +308,7 @@ itInVirtualTime(
     agent.set("kv/k", [{ Value: btoa("data") }]);
     await assert.rejects(
       consul.lock("k", () => {}),
-      { code: "invalid" },
+      { code: "bad-request" },
     );
   },
 );
@@ -293,7 +322,7 @@ itInVirtualTime("client.lock watches a holder, polls during a lock-delay, and gi
   );
   assert.deepEqual([agent.take(/acquire/).map(({ at }) => at), now(), pendingTimers()], [[0, 700, 1200, 1700], 2000, 0]);
   void sleep(100).then(() => grant("mine"));
-  assert.deepEqual(await consul.lock("k", (signal) => sleep(3000).then(() => signal.aborted), { wait: "2s" }), false);
+  assert.deepEqual(await consul.lock("k", ({ signal }) => sleep(3000).then(() => signal.aborted), { wait: "2s" }), false);
 });
 
 itInVirtualTime("client.lock reports failed renewals and releases, and rejects if its acquisition is refused", async () => {
@@ -331,7 +360,9 @@ itInVirtualTime(
   "close() aborts the work of a lock and waits for its release, and locks stay closed until a registration",
   async () => {
     const { agent, consul } = startLocking("mine");
-    const held = consul.lock("k", (signal) => untilAborted(signal).catch(() => sleep(300).then(() => Promise.reject("stopped"))));
+    const held = consul.lock("k", ({ signal }) =>
+      untilAborted(signal).catch(() => sleep(300).then(() => Promise.reject("stopped"))),
+    );
     await sleep(10);
     assert.deepEqual([await durationOf(consul.close()), agent.takeLines().at(-1)], [300, "PUT session/destroy/mine"]);
     assert.deepEqual(await durationOf(assert.rejects(held, { code: "closed", cause: "stopped" })), 100);
@@ -341,14 +372,14 @@ itInVirtualTime(
     );
     assert.deepEqual(agent.take(), []);
     await consul.register({ name: "web" });
-    assert.deepEqual(await consul.lock("k", (_, fence) => fence), 7);
+    assert.deepEqual(await consul.lock("k", ({ fence }) => fence), 7);
   },
 );
 
 itInVirtualTime("close() leaves an outer lock half of the time after its inner lock has ended", async () => {
   const { agent, consul } = startLocking("mine");
   const held = assert.rejects(
-    consul.lock("k", () => consul.lock("k", untilAborted)),
+    consul.lock("k", () => consul.lock("k", ({ signal }) => untilAborted(signal))),
     { code: "closed" },
   );
   await sleep(10);

@@ -63,14 +63,14 @@ itInVirtualTime(
   "register() refuses all but a named server on a TCP port, and leaves a refused server out of the shutdown",
   async () => {
     const { consul } = createSite();
-    const refusal = { code: "invalid", message: /needs a server/ };
+    const refusal = { code: "bad-request", message: /needs a server/ };
     for (const target of [undefined, {}, () => {}, { listen() {} }, new EventEmitter()])
       await assert.rejects(consul.register(target as never, web), refusal);
     for (const member of ["fetch", "listen", "addr"])
       await assert.rejects(consul.register({ [member]: 1, stop() {} } as never), refusal);
     for (const address of [null, "/socket", {}]) {
       const server = createServer({ address: () => address });
-      await assert.rejects(consul.register(server, web), { code: "invalid", message: /TCP port/ });
+      await assert.rejects(consul.register(server, web), { code: "bad-request", message: /TCP port/ });
       await consul.close();
       assert.deepEqual(server.calls, []);
       await new Promise<void>((resolve) => server.close(resolve));
@@ -111,7 +111,7 @@ itInVirtualTime(
     );
     const busy = createServer();
     for (const app of [appOf({}, (done) => done("busy")), appOf(busy, () => busy.emit("error", "busy"))])
-      await assert.rejects(definitionOf(app, { port: 1 }), { code: "invalid", cause: "busy" });
+      await assert.rejects(definitionOf(app, { port: 1 }), { code: "bad-request", cause: "busy" });
   },
 );
 
@@ -212,7 +212,7 @@ itInVirtualTime("servers of Bun and Deno stop after their deregistration, and th
   agent.set("kv/data", [{ Value: "AA==" }]);
   await assert.rejects(
     consul.lock("data", () => {}),
-    { code: "invalid" },
+    { code: "bad-request" },
   );
   for await (const _ of consul.kv.watch("k"));
   assert.deepEqual([calls, now(), agent.errors], [["undefined 4000"], 4000, []]);
@@ -243,7 +243,7 @@ function fakeProcess(test: Cleanup, fields = {}) {
   replace(test, globalThis, { process: fake });
   return fake;
 }
-const listening = (options = {}) => createSite(1, { signals: true, ...options }).consul;
+const listening = (options = {}) => createSite(1, { handleSignals: true, ...options }).consul;
 
 for (const [event, code] of Object.entries({ SIGINT: 130, SIGTERM: 143, SIGBREAK: 143, message: 143 }))
   for (const isHandled of [false, true])
@@ -297,7 +297,7 @@ itInVirtualTime(
     const fake = fakeProcess(test, { getBuiltinModule });
     const consul = listening();
     await consul.kv.watch("k").next();
-    await listening().register(createServer(), { ...web, signals: false });
+    await listening().register(createServer(), { ...web, handleSignals: false });
     assert.deepEqual(fake.eventNames(), []);
     const locking = consul.lock("k", () => {}, { signal: AbortSignal.abort() });
     assert.deepEqual(fake.eventNames(), ["SIGINT", "SIGTERM"]);

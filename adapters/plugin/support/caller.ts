@@ -1,0 +1,58 @@
+/** The client of a route, which acts as the sender of the request would at a built-in route. */
+import type { AgentApi } from "../../../core/api/agent.ts";
+import { messageOf } from "../../../core/errors/errors.ts";
+import { abortWith } from "../../../core/time/cancel-source.ts";
+import { readConsistency, readDatacenter, readToken, refuseNamespace } from "../../../plugins/http/query.ts";
+import { HttpError } from "../../../plugins/http/reply.ts";
+import type { HttpRequest } from "../../../plugins/http/route.ts";
+import type { Client } from "../../client/create.ts";
+import { ConsulError } from "../../client/errors.ts";
+import type { ClientOptions, Consistency } from "../../client/transport.ts";
+import { createInProcessClient } from "./client.ts";
+import { withResponse } from "./responses.ts";
+import type { PluginScope } from "./scope.ts";
+import { ownerOfError } from "./status.ts";
+
+/** The client is closed when `ended` aborts. */
+export function createCallerClient({ internals }: PluginScope, request: HttpRequest, ended: AbortSignal): Client {
+  const { client, disconnect } = createInProcessClient(internals, {
+    ...readCallDefaults(request, internals.agent),
+    token: readToken(request) ?? "",
+    from: request.from,
+    onError: (error) => internals.logger.log("debug", "A background request of a caller failed", { error: messageOf(error) }),
+    onFailure: addResponse,
+  });
+
+  abortWith(ended, { abort: () => void disconnect() });
+  return client;
+}
+
+function readCallDefaults(request: HttpRequest, agent: AgentApi): Pick<ClientOptions, "datacenter" | "consistency"> {
+  try {
+    const consistency = readClientConsistency(request, agent);
+    refuseNamespace(request);
+    return { datacenter: readDatacenter(request, agent), consistency };
+  } catch (error) {
+    throw error instanceof HttpError ? withResponse(error, error.status) : error;
+  }
+}
+
+function readClientConsistency(request: HttpRequest, agent: AgentApi): Consistency | undefined {
+  const { consistency, maxStale } = readConsistency(request, agent, "other");
+  // The client cannot pass `max_stale` on, and the leader's response satisfies any such limit.
+  if (maxStale > 0) return "leader";
+  if (consistency !== "default") return consistency;
+  return request.query.has("leader") ? "leader" : undefined;
+}
+
+function addResponse(error: unknown): void {
+  // An error of the plugin's own client can pass through a callback, such as the work of a lock.
+  const isOfCaller = error instanceof ConsulError && ownerOfError(error) === undefined;
+  if (isOfCaller) withResponse(error, statusOf(error));
+}
+
+function statusOf({ code, status = 0 }: ConsulError): number {
+  if (status >= 400) return status;
+  if (code === "permission-denied") return 403;
+  return code === "bad-request" ? 400 : 503;
+}
