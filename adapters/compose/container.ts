@@ -13,7 +13,7 @@ import { container, type DependencyContainer, instanceCachingFactory } from "tsy
 import { AgentError } from "../../core/errors/errors.ts";
 import { type AnyPlugin, isInternalPlugin } from "../../core/plugin/host.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
-import { type Override, pluginInjectionPrefix, portInjectionPrefix, tokens } from "./tokens.ts";
+import { type Override, pluginInjectionPrefix, portInjectionPrefix, tokens } from "./internals/tokens.ts";
 import type { AgentPlugin, PreparedPlugins, UserPluginsOptions } from "./user-plugins.ts";
 
 interface AgentParts {

@@ -14,13 +14,7 @@ import { serverOf } from "../../core/agent/members/servers.ts";
 import type { NetworkComponents } from "../../core/agent/network.ts";
 import { createServer } from "../../core/agent/server/server.ts";
 import type { AgentApi } from "../../core/api/agent.ts";
-import type { ChangesOptions } from "../../core/api/changes.ts";
-import type { ClusterApi } from "../../core/api/cluster.ts";
 import type { PluginStatus } from "../../core/api/plugins.ts";
-import type { StoreApi } from "../../core/api/store.ts";
-import type { Change } from "../../core/catalog/model/changes.ts";
-import type { CheckStatusSince, KvRecord } from "../../core/catalog/model/records.ts";
-import { isDeletion } from "../../core/catalog/tables/kv-history.ts";
 import { parseArgument, parseOptions, parseSetting } from "../../core/config/arguments.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
 import {
@@ -33,36 +27,36 @@ import type { ConfigInput } from "../../core/config/input.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { AgentError } from "../../core/errors/errors.ts";
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
-import type { AnyPlugin } from "../../core/plugin/host.ts";
-import { type ExtensionPoint, type InternalPlugin, repairApi } from "../../core/plugin/plugin.ts";
-import { type Address, type Clock, formatAddress, type Host, type Runtime } from "../../core/ports/mod.ts";
+import { type AnyPlugin, isInternalPlugin } from "../../core/plugin/host.ts";
+import type { InternalPlugin } from "../../core/plugin/plugin.ts";
+import { type Clock, formatAddress, type Host, type Runtime } from "../../core/ports/mod.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import {
-  boolean,
-  callback,
-  integer,
-  json,
-  listOf,
-  nonEmpty,
-  object,
-  oneOf,
-  type Rules,
-  rule,
-  string,
-} from "../../core/values/rules.ts";
+import { callback, json, listOf, nonEmpty, object, oneOf, type Rules, rule, string } from "../../core/values/rules.ts";
 import type { Client } from "../client/create.ts";
+import type { Plugin } from "../plugin/plugin.ts";
 import { type InProcessHttpServer, withInProcessFetch } from "../shared/http/capture-http.ts";
 import { embeddedAgentRequest } from "../shared/http/request-for.ts";
+import { openKeyValueStorage } from "../shared/storage/key-value-storage.ts";
+import type { OpenKeyValueStore } from "../shared/storage/key-value-store.ts";
 import { createLogger, type RootLogger } from "../shared/telemetry/logger.ts";
+import { type AgentLogger, createRecordSink, loggerRule } from "./agent-logger.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
 import { AgentContainer } from "./container.ts";
 import { EmbeddedClients } from "./embedded-clients.ts";
+import { agentInternalsKey, createAgentInternals } from "./internals/internals.ts";
+import { type Override, override, tokens } from "./internals/tokens.ts";
+import {
+  type Feature,
+  parseWithout,
+  refuseUnsupportedServices,
+  requireConfiguredFeatures,
+  requireFeature,
+  withFeaturesOff,
+} from "./left-out.ts";
 import type { LoadedModule } from "./loading/loading.ts";
 import { openAgent } from "./open-agent.ts";
-import { createNodeRepairHandle, type NodeHandle, type Where, whereRules } from "./repair.ts";
-import { type Override, override, tokens } from "./tokens.ts";
-import { type AgentPlugin, parseAgentPlugin } from "./user-plugins.ts";
+import { type AgentPlugin, type BuiltInPlugin, parseAgentPlugin } from "./user-plugins.ts";
 
 /**
  * How long `createAgent` waits for other agents. After that it resolves anyway, and the agent keeps
@@ -71,6 +65,7 @@ import { type AgentPlugin, parseAgentPlugin } from "./user-plugins.ts";
 const othersMax: Millis = 10_000;
 /** The delay between two tries to reach the catalog. */
 const othersPause: Millis = 50;
+const leftOutSuffix = 'which the option "without" leaves out';
 
 /** The options of `createAgent`. An unknown option is rejected with `config-invalid`. */
 export interface CreateAgentOptions {
@@ -84,20 +79,32 @@ export interface CreateAgentOptions {
    * - "configured": the agent uses the ports in `config`, or else Consul's default ports.
    */
   readonly listen?: "random" | "none" | "configured";
-  /** The directory in which the agent stores its data. Default: all data stays in memory. */
+  /**
+   * The directory in which the agent stores its data or, with `storage`, the name of its database.
+   * Default: all data stays in memory.
+   */
   readonly dataDir?: string;
+  /**
+   * Opens your own database, in which the agent then stores all its data. It receives `dataDir`,
+   * which must be set, too. The agent closes the store when it stops, or fails to start. Default:
+   * files, or IndexedDB in a browser.
+   */
+  readonly storage?: OpenKeyValueStore;
   /** A code from `consul invite`. The agent joins that cluster, as a client by default. */
   readonly joinCode?: string;
   /**
    * Plugins that run in addition to the built-in ones. Their settings go into `config.plugins`,
    * under their names. `{ name, discover }` is a provider for `retry_join`.
    */
-  readonly plugins?: readonly (AgentPlugin | DiscoveryProvider)[];
-  /** Receives log lines in Consul's format. Without it, the agent is silent. */
-  readonly log?: (line: string) => void;
+  readonly plugins?: readonly (Plugin | DiscoveryProvider | BuiltInPlugin)[];
   /**
-   * Replaces runtime interfaces (ports) and plugins: `[override(tokens.logger, () => myLogger)]`.
+   * Receives the agent's log: a function that takes lines, or an object such as `console`. Default:
+   * the agent prints only the errors of plugins, to standard error.
    */
+  readonly logger?: AgentLogger;
+  /** Built-in features to leave out. A configuration that needs one is rejected. Default: none. */
+  readonly without?: readonly Feature[];
+  /** @unstable Replaces parts of the agent, with `override` of `proconsul/unstable`. */
   readonly overrides?: readonly Override[];
 }
 
@@ -107,20 +114,20 @@ export const agentRules: Rules<CreateAgentOptions> = {
   dataDir: nonEmpty,
   joinCode: nonEmpty,
   plugins: listOf(parseAgentPlugin),
-  log: callback,
-  overrides: listOf(rule<Override>("the result of override()", (given) => given?.token && typeof given.replace === "function")),
+  storage: callback,
+  logger: loggerRule,
+  without: parseWithout,
+  overrides: listOf(rule<Override>("the result of override()", (given) => given?.kind === "override")),
 };
 
 /** A running agent. */
 export interface AgentHandle {
-  /** The agent's current configuration, with all defaults applied. */
-  readonly config: AgentConfig;
   /** The UUID of the agent's node. */
   readonly nodeId: string;
   /** URL of the HTTP API, such as "http://127.0.0.1:49152". Undefined without sockets. */
   readonly url: string | undefined;
-  /** Address of the DNS server. Undefined without sockets. */
-  readonly dns: Address | undefined;
+  /** The IP address and port of the DNS server. Undefined without sockets, or without DNS. */
+  readonly dns: { readonly host: string; readonly port: number } | undefined;
   /**
    * The address that other agents join, such as "127.0.0.1:49153": `{ retry_join: [joinAddress] }`.
    * Undefined without sockets.
@@ -141,10 +148,6 @@ export interface AgentHandle {
   createClient(options: { readonly token: string }): Client;
   /** Returns the state and last error of each plugin, as `consul plugin list` shows them. */
   plugins(): readonly PluginStatus[];
-  /** @unstable The queries and log commands of the catalog. Prefer {@link consul}. */
-  readonly store: StoreApi;
-  /** The cluster's members, leader and Raft peers, and the operations that change them. */
-  readonly cluster: ClusterApi;
   /**
    * Manages this agent's own services and checks. Definitions use the keys of a configuration file,
    * in snake_case or camelCase. With a `dataDir`, they survive a restart, like those registered
@@ -190,49 +193,6 @@ export interface AgentHandle {
      */
     updateTtl(checkId: string, status: "passing" | "warning" | "critical", output?: string): Promise<void>;
   };
-  /**
-   * Yields each change to the cluster's state once, in order. The iteration finishes when
-   * `options.signal` is aborted or the agent stops.
-   *
-   * @throws {AgentError} With the code `"bad-request"` if `after` or `kinds` is invalid. The
-   *   iteration rejects if access is denied or no server can be reached.
-   * @example
-   * import { createAgent } from "proconsul";
-   *
-   * const agent = await createAgent();
-   * for await (const change of agent.changes({ prefix: "config/", after: "now" })) {
-   *   console.log(change);
-   * }
-   */
-  changes(options?: ChangesOptions): AsyncIterableIterator<Change>;
-  /**
-   * Returns the retained versions of a key, newest first. A version is identified by its
-   * `modifyIndex`.
-   *
-   * @throws {AgentError} With the code `"bad-request"` if `key` is empty.
-   */
-  history(key: string, where?: Where): Promise<readonly (KvRecord & { readonly isDeletion: boolean })[]>;
-  /**
-   * Returns a handle to the agent on any node, to run its checks, set maintenance mode or
-   * deregister its services.
-   *
-   * @throws {AgentError} With the code `"not-supported"` if the plugin "repair" is left out.
-   * @example
-   * import { createAgent } from "proconsul";
-   *
-   * const agent = await createAgent({ config: { node_name: "web-3" } });
-   * await agent.on("web-3").setMaintenance(true, { reason: "Kernel upgrade" });
-   */
-  on(node: string, where?: Where): NodeHandle;
-  /**
-   * Returns the time at which each check in the catalog entered its current status. `node` and
-   * `service` narrow the result. Default: all checks.
-   */
-  since(of?: { readonly node?: string; readonly service?: string } & Where): Promise<readonly CheckStatusSince[]>;
-  /** @unstable The whole agent, as built-in features see it. */
-  readonly api: AgentApi;
-  /** @unstable Returns what built-in features have registered at an extension point. */
-  extensions<Extension>(point: ExtensionPoint<Extension>): readonly Extension[];
   /**
    * Sends a request to the HTTP API in process, with or without sockets. Like the global `fetch`,
    * it also resolves for an error status.
@@ -293,31 +253,34 @@ export interface Preset {
 export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOptions): Promise<AgentHandle> {
   const options = parseOptions(agentRules, given, "createAgent");
   refuseUndefinedTokens(options.config?.plugins);
-  const { listen = "random" } = options;
-  const ports = preset.createRuntime({
-    logSink: options.log ?? (() => {}),
-    logLevel: options.log === undefined ? "error" : "info",
-  });
+  const { listen = "random", without = [], logger } = options;
+  const ports = preset.createRuntime({ logSink() {}, logLevel: logger === undefined ? "error" : "info" });
+  if (logger !== undefined) ports.logger.redirect(createRecordSink(logger, ports.host));
+
   const container = new AgentContainer({
     runtime: ports,
     plugins: listedPlugins(preset, options),
-    unusedPlugins: preset.socketPlugins,
+    unusedPlugins: [...preset.plugins, ...(preset.socketPlugins ?? [])],
     overrides: [
       ...(preset.overrides ?? []),
+      ...storageOverrides(options),
       ...(options.overrides ?? []),
       override(tokens.port("httpServer"), (server) => withInProcessFetch(listen === "none" ? undefined : server)),
     ],
   });
   const runtime = container.runtime as Runtime & { readonly host: Host; readonly httpServer: InProcessHttpServer };
-  const { config, others } = await configure(preset, options, listen, runtime, container.builtInPlugins());
-  if (options.log !== undefined) ports.logger.setLevel(config.logLevel);
+  const hasOwnStorage = runtime.openStorage !== ports.openStorage;
+  const { config, others } = await configure(preset, options, { runtime, plugins: container.builtInPlugins(), hasOwnStorage });
+  if (logger !== undefined) ports.logger.setLevel(config.logLevel);
 
   const { loadModules = refuseModules } = preset;
   const hasOwnLogger = runtime.logger !== ports.logger;
-  const pluginRuntime = options.log !== undefined || hasOwnLogger ? runtime : withStderrLogger(runtime);
+  const pluginRuntime = logger !== undefined || hasOwnLogger ? runtime : withStderrLogger(runtime);
   const prepared = await container.preparePlugins({
     runtime: pluginRuntime,
     entries: config.plugins,
+    without,
+    leftOutSuffix,
     loadModules: (entries, takenNames) => loadModules(entries, pluginRuntime, takenNames),
   });
 
@@ -339,6 +302,7 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
       void agent.stop();
     },
   });
+  refuseUnsupportedServices(agent.hooks, without, leftOutSuffix);
   await agent.start();
   try {
     await settle(agent, others, joined, runtime.clock);
@@ -361,10 +325,7 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
     await agent.stop();
     if (fatal !== undefined) throw fatal;
   };
-  return {
-    get config() {
-      return agent.config;
-    },
+  const handle: AgentHandle = {
     nodeId: agent.nodeId,
     url: base,
     dns: dns !== undefined && "host" in dns ? dns : undefined,
@@ -372,15 +333,7 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
     consul: clients.create({ token: "" }),
     createClient: (clientOptions) => clients.create(clientOptions),
     plugins: () => agent.plugins(),
-    store: agent.store,
-    cluster: agent.cluster,
-    changes: (selection) => agent.changes(parseOptions(changesRules, selection, "changes")),
-    history: (key, where) => historyOf(agent.store, key, where),
-    api: agent,
-    extensions: (point) => agent.extensions(point),
     local: localOf(agent),
-    on: (node, where) => createNodeRepairHandle(agent.extensions(repairApi)[0], node, where),
-    since: (of) => sinceOf(agent.store, of),
     fetch: async (input, init) => runtime.httpServer.fetch(embeddedAgentRequest(input, base, init)),
     async ready() {
       await readyWithOthers(agent, runtime.clock);
@@ -389,6 +342,21 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
     stop,
     [Symbol.asyncDispose]: stop,
   };
+  const internals = createAgentInternals(agent);
+  return Object.assign(handle, { [agentInternalsKey]: () => internals });
+}
+
+function storageOverrides({ storage }: CreateAgentOptions): readonly Override[] {
+  if (storage === undefined) return [];
+
+  return [
+    override(tokens.storage, () => async (dataDir) => {
+      // Without a dataDir, the agent would not save its node ID, keys and services.
+      if (dataDir !== undefined) return openKeyValueStorage(storage, dataDir);
+      const message = 'createAgent: options.storage needs the name of a database. Pass "dataDir", too';
+      throw new AgentError("config-invalid", { message });
+    }),
+  ];
 }
 
 /** The configuration drops `undefined`, so an unset variable would select the default token. */
@@ -408,13 +376,20 @@ function localOf({ local }: AgentApi): AgentHandle["local"] {
   };
 }
 
-/** Returns the built-in plugins, followed by those in the options. */
-function listedPlugins(preset: Preset, options: CreateAgentOptions): readonly AgentPlugin[] {
-  return [
-    ...preset.plugins,
-    ...(options.listen === "none" ? [] : [...(preset.socketPlugins ?? []), twoClustersWarning(options.log !== undefined)]),
-    ...(options.plugins ?? []).map(parseAgentPlugin),
-  ];
+/** Returns the built-in plugins that are not left out, followed by those in the options. */
+function listedPlugins(
+  preset: Preset,
+  { listen, logger, plugins = [], without = [] }: CreateAgentOptions,
+): readonly AgentPlugin[] {
+  const socketPlugins = listen === "none" ? [] : [...(preset.socketPlugins ?? []), twoClustersWarning(logger !== undefined)];
+  const builtIn = [...preset.plugins, ...socketPlugins].filter(({ name }) => !without.includes(name as Feature));
+
+  const given = plugins.map(parseAgentPlugin);
+  for (const plugin of given) {
+    const hasProviders = !isInternalPlugin(plugin) && Boolean(plugin.providers?.length);
+    if (hasProviders) requireFeature(without, "auto-join", `The plugin "${plugin.name}"`, leftOutSuffix);
+  }
+  return [...builtIn, ...given];
 }
 
 /** Without a log, the errors of plugins go to standard error, so that they do not go unnoticed. */
@@ -428,64 +403,41 @@ async function refuseModules([entry]: AgentConfig["plugins"]): Promise<never> {
   throw new AgentError("config-invalid", { message });
 }
 
-const changesRules: Rules<ChangesOptions> = {
-  ...whereRules,
-  kinds: rule("an array", Array.isArray),
-  prefix: string,
-  service: string,
-  node: string,
-  last: integer(),
-  withoutValues: boolean,
-  withoutState: boolean,
-  after: rule("an ID or an index", (given) => typeof given === "string" || Number.isInteger(given)),
-  signal: rule("an AbortSignal", (given) => given?.addEventListener),
-  consistency: oneOf("default", "consistent", "stale"),
-};
-
-async function sinceOf(store: StoreApi, of: Parameters<AgentHandle["since"]>[0] = {}): ReturnType<AgentHandle["since"]> {
-  const {
-    node = "",
-    service = "",
-    ...where
-  } = parseOptions<typeof of>({ ...whereRules, node: string, service: string }, of, "since");
-  return (await store.read<"checksSince">({ kind: "checksSince", node, service }, { ...where, consistency: "default" })).result;
-}
-
-async function historyOf(store: StoreApi, key: string, given?: Where): ReturnType<AgentHandle["history"]> {
-  parseArgument(nonEmpty, key, "key");
-  const where = parseOptions(whereRules, given, "history");
-  const { result } = await store.read<"kvHistory">({ kind: "kvHistory", key }, { ...where, consistency: "default" });
-  return result.map((version) => ({ ...version, isDeletion: isDeletion(version) }));
-}
-
 /**
  * The other agents that an agent depends on: none, those that it joins, or servers that bootstrap a
  * cluster together with it.
  */
 type Others = "none" | "joined" | "expected";
-type Listen = NonNullable<CreateAgentOptions["listen"]>;
+
+interface ConfigureParts {
+  readonly runtime: Runtime & { readonly host: Host };
+  readonly plugins: readonly AnyPlugin[];
+  readonly hasOwnStorage: boolean;
+}
 
 /** Loads the configuration. A server that depends on no other agent bootstraps its own cluster. */
 async function configure(
   { settings = {} }: Preset,
   options: CreateAgentOptions,
-  listen: Listen,
-  runtime: Runtime & { readonly host: Host },
-  plugins: readonly AnyPlugin[],
+  { runtime, plugins, hasOwnStorage }: ConfigureParts,
 ): Promise<{ readonly config: AgentConfig; readonly others: Others }> {
+  const { listen, without = [] } = options;
   const sources = withPluginDefaults(
     {
       ...emptySources,
       inMemory: options.dataDir === undefined,
+      hasOwnStorage,
       freePorts: listen !== "configured",
       fragmentsName: "the config of createAgent",
-      fragments: [defaults(options, listen), settings, options.config ?? {}].map((fragment) =>
+      fragments: [defaults(options), settings, options.config ?? {}].map((fragment) =>
         parseSetting(json, fragment, "Cannot use the config of createAgent"),
       ),
     },
     { runtime, plugins, joinCode: options.joinCode, print: (sentence) => runtime.logger.child("agent").log("info", sentence) },
   );
-  const config = await loadConfig(sources, runtime.host);
+  const config = await loadConfig(withFeaturesOff(sources, without), runtime.host);
+  requireConfiguredFeatures(config, without, leftOutSuffix);
+
   const others = listen === "none" ? "none" : othersOf(config);
   return { config: others === "none" && config.server ? { ...config, bootstrap: true } : config, others };
 }
@@ -526,9 +478,10 @@ async function readyWithOthers(agent: Agent, clock: Clock): Promise<void> {
   waiting = false;
 }
 
-function defaults(options: CreateAgentOptions, listen: Listen): Record<string, unknown> {
+function defaults(options: CreateAgentOptions): Record<string, unknown> {
   const data = options.dataDir === undefined ? {} : { data_dir: options.dataDir };
-  const ports = listen === "configured" ? {} : { ports: { http: 0, dns: 0, server: 0, serf_lan: 0, serf_wan: 0 } };
+  const dns = options.without?.includes("dns") ? -1 : 0;
+  const ports = options.listen === "configured" ? {} : { ports: { http: 0, dns, server: 0, serf_lan: 0, serf_wan: 0 } };
   const alone = options.joinCode || options.config?.["join_code"] ? {} : { server: true, bind_addr: "127.0.0.1" };
   // Deno reveals the host name only with a permission, which an agent with a `node_name` may lack.
   return { ...alone, ...data, ...ports, client_addr: "127.0.0.1", telemetry: { disable_hostname: true } };

@@ -2,21 +2,41 @@
  * `proconsul/features`: the optional features that run on every runtime. `createAgent` and
  * `consul agent` have all of them. At the edge, import those that you need (docs/guides/edge.md).
  */
-import type { AnyPlugin } from "../../core/plugin/host.ts";
-import { aclPlugin } from "../../plugins/acl/plugin.ts";
-import { connectPlugin } from "../../plugins/connect/plugin.ts";
-import { followPlugin } from "../../plugins/follow/plugin.ts";
-import { joinCodesPlugin } from "../../plugins/join-codes/plugin.ts";
-import { preparedQueriesPlugin } from "../../plugins/prepared-queries/plugin.ts";
-import { repairPlugin } from "../../plugins/repair/plugin.ts";
+import { aclPlugin as internalAcl } from "../../plugins/acl/plugin.ts";
+import { connectPlugin as internalConnect } from "../../plugins/connect/plugin.ts";
+import { followPlugin as internalFollow } from "../../plugins/follow/plugin.ts";
+import { joinCodesPlugin as internalJoinCodes } from "../../plugins/join-codes/plugin.ts";
+import { preparedQueriesPlugin as internalPreparedQueries } from "../../plugins/prepared-queries/plugin.ts";
+import { repairPlugin as internalRepair } from "../../plugins/repair/plugin.ts";
+import { uiPlugin as internalUi } from "../../plugins/ui/plugin.ts";
+import type { BuiltInPlugin } from "./user-plugins.ts";
+
+export type { BuiltInPlugin };
+
+/** Manages ACL tokens, policies, roles and logins. `acl.enabled` needs it. */
+export const aclPlugin: BuiltInPlugin = internalAcl;
+
+/** The service mesh: intentions, config entries and certificates. */
+export const connectPlugin: BuiltInPlugin = internalConnect;
+
+/** Makes the agent a read-only replica of the cluster in the block `follow`. Experimental. */
+export const followPlugin: BuiltInPlugin = internalFollow;
+
+/** Issues and redeems the join codes of `consul invite`. */
+export const joinCodesPlugin: BuiltInPlugin = internalJoinCodes;
+
+/** Prepared queries, under `/v1/query`. */
+export const preparedQueriesPlugin: BuiltInPlugin = internalPreparedQueries;
+
+/** Runs checks, sets maintenance mode and deregisters services, under `/v1/agent/on`. */
+export const repairPlugin: BuiltInPlugin = internalRepair;
 
 /** The web UI. It is not among `featurePlugins`, because it is larger than all of them. */
-export { uiPlugin } from "../../plugins/ui/plugin.ts";
-export { aclPlugin, connectPlugin, followPlugin, joinCodesPlugin, preparedQueriesPlugin, repairPlugin };
+export const uiPlugin: BuiltInPlugin = internalUi;
 
 /** All optional features except the UI, in the order in which their leader routines run. */
 // biome-ignore format: one line for each plugin
-export const featurePlugins: readonly AnyPlugin[] = [
+export const featurePlugins: readonly BuiltInPlugin[] = [
   aclPlugin,
   connectPlugin,
   followPlugin,

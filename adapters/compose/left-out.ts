@@ -1,4 +1,4 @@
-/** The built-in features that a custom `consul` can leave out, and the errors for using one. */
+/** The built-in features that a program can leave out, and the errors for using one. */
 import type { AgentConfig } from "../../core/config/config.ts";
 import { allChecksOf, type ServiceDefinition } from "../../core/config/definitions/definitions.ts";
 import type { ConfigSources } from "../../core/config/load.ts";
@@ -95,12 +95,18 @@ export function parseWithout(given: unknown, name: string): readonly Feature[] {
   return without as Feature[];
 }
 
+/** The end of the errors below, by default. An embedded agent passes a `suffix` of its own. */
 export const leftOutSuffix = "which this consul is built without";
 
 /** Throws `config-invalid` if the feature is left out. `subject` begins the message. */
-export function requireFeature(without: readonly string[], feature: string, subject: string): void {
+export function requireFeature(
+  without: readonly string[],
+  feature: string,
+  subject: string,
+  suffix: string = leftOutSuffix,
+): void {
   if (without.includes(feature))
-    throw new AgentError("config-invalid", { message: `${subject} needs the feature "${feature}", ${leftOutSuffix}` });
+    throw new AgentError("config-invalid", { message: `${subject} needs the feature "${feature}", ${suffix}` });
 }
 
 /** Turns the left-out features off by default, and keeps their keys known for a clear error. */
@@ -114,18 +120,22 @@ export function withFeaturesOff(sources: ConfigSources, without: readonly Featur
 }
 
 /** Throws `config-invalid` if the configuration uses a feature that is left out. */
-export function requireConfiguredFeatures(config: AgentConfig, without: readonly Feature[]): void {
+export function requireConfiguredFeatures(
+  config: AgentConfig,
+  without: readonly Feature[],
+  suffix: string = leftOutSuffix,
+): void {
   for (const { plugin, key, isSet } of programRequirements)
-    if (isSet(config)) requireFeature(without, plugin, `The configuration sets ${key}. That`);
+    if (isSet(config)) requireFeature(without, plugin, `The configuration sets ${key}. That`, suffix);
 }
 
 /** Makes an agent refuse the registration of a service that needs a left-out feature. */
-export function refuseUnsupportedServices(hooks: Hooks, without: readonly Feature[]): void {
+export function refuseUnsupportedServices(hooks: Hooks, without: readonly Feature[], suffix: string = leftOutSuffix): void {
   if (!without.includes("connect")) return;
 
   hooks.onFilter("registerService", (service) => {
     if (!usesServiceMesh(service)) return service;
-    const message = `The service "${service.name}" uses the service mesh. That needs the feature "connect", ${leftOutSuffix}`;
+    const message = `The service "${service.name}" uses the service mesh. That needs the feature "connect", ${suffix}`;
     throw new AgentError("not-supported", { message });
   });
 }

@@ -1,8 +1,9 @@
 /** `proconsul/rendezvous` on Node, Bun and Deno, where it also has a storage on disk. */
-import { fileStorage, type RendezvousStorage } from "../../plugins/auto-join/rendezvous/extension.ts";
+import { fileStorage } from "../../plugins/auto-join/rendezvous/file-storage.ts";
+import type { RendezvousStorage } from "../../plugins/auto-join/rendezvous/mod.ts";
 import { createNodeApiRuntime } from "../node-api/runtime.ts";
 
-export * from "../../plugins/auto-join/rendezvous/extension.ts";
+export * from "../../plugins/auto-join/rendezvous/mod.ts";
 
 /**
  * Opens a rendezvous storage in a directory, which stays locked until `close`. Available only on

@@ -17,6 +17,14 @@ import { describeThrown, StatusTracker } from "../plugin/support/status.ts";
 import { requireFeature } from "./left-out.ts";
 import type { LoadedModule } from "./loading/loading.ts";
 
+/** A built-in feature from `proconsul/features`. Pass it in the option `plugins`. */
+export interface BuiltInPlugin {
+  /** The name of the feature, such as "acl". */
+  readonly name: string;
+  /** Distinguishes it from your own plugins. Only Proconsul can create such an object. */
+  readonly kind: "internal";
+}
+
 /** A plugin of the stable interface, or a built-in feature. */
 export type AgentPlugin = Plugin | AnyPlugin;
 
@@ -30,6 +38,8 @@ export interface UserPluginsOptions {
   readonly loadModules: (entries: readonly PluginEntry[], takenNames: readonly string[]) => Promise<readonly LoadedModule[]>;
   /** The built-in features that the program leaves out. */
   readonly without?: readonly string[];
+  /** The end of the error for a plugin that needs one of them. */
+  readonly leftOutSuffix?: string;
   /** Called for each plugin object, before any of its functions runs. */
   readonly onPluginObject?: (status: StatusTracker) => void;
   /** Replaces or removes plugins after the modules have been loaded. */
@@ -84,7 +94,7 @@ export async function preparePlugins(options: UserPluginsOptions): Promise<Prepa
         token: settings.token ?? "",
         status,
         clock: runtime.clock,
-        requireFeature: (feature, subject) => requireFeature(without, feature, subject),
+        requireFeature: (feature, subject) => requireFeature(without, feature, subject, options.leftOutSuffix),
         onFatal,
       }),
     );

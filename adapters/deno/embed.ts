@@ -4,14 +4,8 @@ import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "
 import { embeddedPreset } from "../compose/presets.ts";
 import { createRuntime } from "./runtime.ts";
 
-export type { CheckDefinitionInput, ServiceDefinitionInput } from "../../core/config/definitions-from-code.ts";
-export type { ConfigInput } from "../../core/config/input.ts";
-export { AgentError, type ErrorCode } from "../../core/errors/errors.ts";
-export type { Logger } from "../../core/ports/telemetry.ts";
 export type { ClusterHandle, ClusterMember, CreateClusterOptions } from "../compose/cluster/cluster.ts";
-export type { AgentHandle, CreateAgentOptions } from "../compose/embed.ts";
-export type { NodeHandle } from "../compose/repair.ts";
-export { type Override, override, type Token, tokens } from "../compose/tokens.ts";
+export * from "../compose/library-exports.ts";
 
 /** Starts an agent in this process. Resolves when it is ready. */
 export async function createAgent(options?: CreateAgentOptions): Promise<AgentHandle> {

@@ -15,13 +15,14 @@ import { isChangedByUrlParser } from "../../core/go/url.ts";
 import { isInternalPlugin } from "../../core/plugin/host.ts";
 import type { Alarms } from "../../core/ports/alarms.ts";
 import { type Duration, duration, listOf, type Rules } from "../../core/values/rules.ts";
-import { createRendezvous, durableObjectStorage, type Rendezvous } from "../../plugins/auto-join/rendezvous/extension.ts";
+import { createRendezvous, durableObjectStorage, type Rendezvous } from "../../plugins/auto-join/rendezvous/mod.ts";
 import { hashOf, matchesHash } from "../../plugins/auto-join/rendezvous/secrets.ts";
 import { httpPlugin } from "../../plugins/http/plugin.ts";
 import { readToken } from "../../plugins/http/query.ts";
 import { createEmbeddedAgent } from "../compose/embed.ts";
-import { override, tokens } from "../compose/tokens.ts";
-import { type AgentPlugin, parseAgentPlugin } from "../compose/user-plugins.ts";
+import { override, tokens } from "../compose/internals/tokens.ts";
+import { type BuiltInPlugin, parseAgentPlugin } from "../compose/user-plugins.ts";
+import type { Plugin } from "../plugin/plugin.ts";
 import { createClock } from "../web/clock.ts";
 import { createRuntimeWithHttpClient } from "../web/runtime.ts";
 import { withoutCompression } from "../web/uncompressed.ts";
@@ -30,20 +31,21 @@ import type { DurableObjectContext } from "./platform.ts";
 import { agentDefaults, type ConsulVariables, httpTokenFromEnv, localConfigFromEnv } from "./settings.ts";
 import { createSqlStore } from "./sql-store.ts";
 
+export type { DurableObjectContext, SqlStorage } from "./platform.ts";
 export type { ConsulVariables } from "./settings.ts";
 
 /** The options of {@link Consul}. A subclass passes them to `super`. */
 export interface ConsulOptions {
   /** Plugins to run, such as those of `proconsul/features`. Default: only the HTTP API. */
-  readonly plugins?: readonly AgentPlugin[];
+  readonly plugins?: readonly (Plugin | BuiltInPlugin)[];
   /**
    * How long the agent keeps running without a request or a running check: milliseconds, or a
    * string such as "1m". Default: 30 s.
    */
-  readonly idleTime?: Duration;
+  readonly idleTimeout?: Duration;
 }
 
-const consulRules: Rules<ConsulOptions> = { plugins: listOf(parseAgentPlugin), idleTime: duration };
+const consulRules: Rules<ConsulOptions> = { plugins: listOf(parseAgentPlugin), idleTimeout: duration };
 const rendezvousPath = "/rendezvous";
 
 /** The agent decodes a path before it resolves "..", so encoded forms must be rejected, too. */
@@ -77,12 +79,13 @@ export async function forward(request: Request, object: { fetch(request: Request
  * storage. Export this class from your Worker, or a subclass that passes options.
  *
  * @example
- * import { Consul as BaseConsul, type ConsulVariables } from "proconsul/edge";
+ * import { Consul as BaseConsul } from "proconsul/edge";
+ * import type { ConsulVariables, DurableObjectContext } from "proconsul/edge";
  * import { uiPlugin } from "proconsul/features";
  *
  * export class Consul extends BaseConsul {
- *   constructor(state: ConstructorParameters<typeof BaseConsul>[0], variables: ConsulVariables) {
- *     super(state, variables, { plugins: [uiPlugin], idleTime: "1m" });
+ *   constructor(state: DurableObjectContext, variables: ConsulVariables) {
+ *     super(state, variables, { plugins: [uiPlugin], idleTimeout: "1m" });
  *   }
  * }
  */
@@ -99,7 +102,7 @@ export class Consul {
    * @throws {AgentError} With the code `"config-invalid"` if an option is invalid.
    */
   constructor(state: DurableObjectContext, variables: ConsulVariables, options?: ConsulOptions) {
-    const { plugins = [], idleTime = 30_000 } = parseOptions(consulRules, options, "Consul");
+    const { plugins = [], idleTimeout = 30_000 } = parseOptions(consulRules, options, "Consul");
     this.#state = state;
     this.#variables = variables;
     this.#hasUi = plugins.some((plugin) => isInternalPlugin(plugin) && plugin.name === "ui");
@@ -117,10 +120,10 @@ export class Consul {
           dataDir: "durable-object",
           config: localConfigFromEnv(variables),
           plugins,
-          log: (line) => console.log(line),
+          logger: (line) => console.log(line),
         },
       ).then(withoutCompression);
-    this.#agent = new OnDemandAgent({ clock: createClock(), storage: state.storage, idleTime, start });
+    this.#agent = new OnDemandAgent({ clock: createClock(), storage: state.storage, idleTimeout, start });
   }
 
   /**

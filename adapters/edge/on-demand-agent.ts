@@ -11,6 +11,7 @@ import type { Clock, Timer } from "../../core/ports/clock.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { EpochMillis, Millis } from "../../core/types/ids.ts";
 import type { AgentHandle } from "../compose/embed.ts";
+import { agentInternalsOf } from "../compose/internals/internals.ts";
 import type { SqlStorage } from "./platform.ts";
 import { SqlAlarms } from "./sql-alarms.ts";
 
@@ -26,7 +27,7 @@ const alarmDelayMax: Millis = 10_000;
 export interface OnDemandAgentOptions {
   readonly clock: Clock;
   readonly storage: SqlStorage;
-  readonly idleTime: Millis;
+  readonly idleTimeout: Millis;
   readonly start: (alarms: Alarms) => Promise<AgentHandle>;
 }
 
@@ -55,7 +56,8 @@ export class OnDemandAgent {
       // notices a lost client at the next write, and a quiet stream has none.
       const { readable, writable } = new TransformStream();
       const release = this.#hold();
-      withTimeout(this.#options.clock, agent.config.maxQueryTime, response.body.pipeTo(writable)).then(release, release);
+      const { maxQueryTime } = agentInternalsOf(agent).config;
+      withTimeout(this.#options.clock, maxQueryTime, response.body.pipeTo(writable)).then(release, release);
       return new Response(readable, response);
     });
   }
@@ -136,11 +138,11 @@ export class OnDemandAgent {
 
   /** Keeps the agent awake until the returned function is called. */
   #hold(): () => void {
-    const { clock, idleTime } = this.#options;
+    const { clock, idleTimeout } = this.#options;
     this.#uses++;
     this.#idle?.cancel();
     return () => {
-      if (--this.#uses === 0) this.#idle = clock.after(idleTime, () => this.#sleep());
+      if (--this.#uses === 0) this.#idle = clock.after(idleTimeout, () => this.#sleep());
     };
   }
 

@@ -1,5 +1,5 @@
 import { type Bytes, concat } from "../../core/values/bytes.ts";
-import type { KeyValueStore } from "../web/key-value-store.ts";
+import type { KeyValueStore } from "../shared/storage/key-value-store.ts";
 import type { SqlStorage } from "./platform.ts";
 
 /** The platform refuses rows of more than 2 MB, so a large value takes several. */

@@ -4,14 +4,8 @@ import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "
 import { embeddedPreset } from "../compose/presets.ts";
 import { createRuntime } from "./runtime.ts";
 
-export type { CheckDefinitionInput, ServiceDefinitionInput } from "../../core/config/definitions-from-code.ts";
-export type { ConfigInput } from "../../core/config/input.ts";
-export { AgentError, type ErrorCode } from "../../core/errors/errors.ts";
-export type { Logger } from "../../core/ports/telemetry.ts";
 export type { ClusterHandle, ClusterMember, CreateClusterOptions } from "../compose/cluster/cluster.ts";
-export type { AgentHandle, CreateAgentOptions } from "../compose/embed.ts";
-export type { NodeHandle } from "../compose/repair.ts";
-export { type Override, override, type Token, tokens } from "../compose/tokens.ts";
+export * from "../compose/library-exports.ts";
 
 /**
  * Starts an agent in this process. By default it is a single server that keeps its data in memory
@@ -22,8 +16,8 @@ export { type Override, override, type Token, tokens } from "../compose/tokens.t
  * wait; call `ready` once all servers are started.
  *
  * @throws {AgentError} With the code `"config-invalid"` if an option or the configuration is
- *   invalid, `"address-in-use"` if a port is taken, or `"storage-failed"` if `dataDir` cannot be
- *   opened.
+ *   invalid, `"address-in-use"` if a port is taken, or `"storage-failed"` if `dataDir` or
+ *   `storage` cannot be opened.
  * @example
  * import { createAgent } from "proconsul";
  *

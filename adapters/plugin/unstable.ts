@@ -1,6 +1,6 @@
 /**
  * `proconsul/unstable`: the internals that built-in features use, such as the store with its log
- * commands, RPC methods and the ports of the runtime.
+ * commands, RPC methods and the ports of the runtime, and the internals of an embedded agent.
  *
  * Any release may change or remove any of this. Pin the exact version of Proconsul if you use it.
  */
@@ -10,7 +10,22 @@ import type { PluginContext } from "./plugin.ts";
 
 export * from "../../core/agent/extension.ts";
 export * from "../../core/plugin/mod.ts";
+export type {
+  DiskSpace,
+  FileStore,
+  HardState,
+  LogEntry,
+  RaftStore,
+  RaftWrite,
+  SnapshotMeta,
+  SnapshotStore,
+  Storage,
+  StoredLog,
+} from "../../core/ports/storage.ts";
 export * from "../../plugins/http/extension.ts";
+export { type AgentInternals, agentInternalsOf } from "../compose/internals/internals.ts";
+export type { NodeHandle } from "../compose/internals/repair.ts";
+export { type Override, override, type Token, tokens } from "../compose/internals/tokens.ts";
 
 /**
  * Returns the agent's internals. They do not use the plugin's token, and some check no ACLs.

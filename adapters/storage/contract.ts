@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import type { LogEntry, Storage } from "../../core/ports/storage.ts";
 import { type Bytes, concat, text, utf8 } from "../../core/values/bytes.ts";
-import type { KeyValueStore } from "../web/key-value-store.ts";
+import type { KeyValueStore } from "../shared/storage/key-value-store.ts";
 import { collect, entry, pattern, stream } from "./test-data.ts";
 
 /** Registers a test that gets an empty store. `reopen` returns what a restart would find. */

@@ -1,32 +1,13 @@
 /**
- * `proconsul/storage/testing`: the contract tests of storage adapters. The built-in adapters pass
- * the same tests.
+ * `proconsul/testing`: the contract tests of a key-value store. The built-in stores pass the same
+ * tests.
  */
-import { parseSetting } from "../../core/config/arguments.ts";
-import type { Storage } from "../../core/ports/storage.ts";
-import { callback } from "../../core/values/rules.ts";
-import { checkedKeyValueStore, openKeyValueStorage } from "../web/key-value-storage.ts";
-import type { KeyValueStore } from "../web/key-value-store.ts";
-import {
-  type ContractTest,
-  fileStoreContract,
-  keyValueStoreContract,
-  raftStoreContract,
-  snapshotStoreContract,
-} from "./contract.ts";
+import { checkedKeyValueStore, openKeyValueStorage } from "../shared/storage/key-value-storage.ts";
+import type { KeyValueStore } from "../shared/storage/key-value-store.ts";
+import { keyValueStoreContract } from "./contract.ts";
+import { type StorageFixture, storageContract, type TestFunction, withFixture } from "./fixture.ts";
 
-/** The function `test` or `it` of a test runner, such as `node:test` or Vitest. */
-export type TestFunction = (name: string, body: () => Promise<void>) => unknown;
-
-/** An empty database for one test. */
-export interface StorageFixture<Store> {
-  /** Opens the database. To simulate a restart, a test closes the store and calls this again. */
-  open(): Promise<Store>;
-  /** Deletes the database after the test. */
-  dispose(): Promise<void>;
-  /** Whether the data survive `close`. If not, the tests skip their restarts. Default: true. */
-  readonly persistent?: boolean;
-}
+export type { StorageFixture, TestFunction };
 
 /**
  * Registers the tests of a {@link KeyValueStore}, and of the storage that is built on it.
@@ -38,8 +19,8 @@ export interface StorageFixture<Store> {
  * import { tmpdir } from "node:os";
  * import { join } from "node:path";
  * import { test } from "node:test";
- * import type { OpenKeyValueStore } from "proconsul/storage";
- * import { testKeyValueStore } from "proconsul/storage/testing";
+ * import type { OpenKeyValueStore } from "proconsul";
+ * import { testKeyValueStore } from "proconsul/testing";
  *
  * declare const openSqlite: OpenKeyValueStore; // Your implementation.
  *
@@ -50,68 +31,5 @@ export interface StorageFixture<Store> {
  */
 export function testKeyValueStore(test: TestFunction, createFixture: () => Promise<StorageFixture<KeyValueStore>>): void {
   keyValueStoreContract(withFixture(test, createFixture, async (store) => checkedKeyValueStore(store)));
-  storageContract(withFixture(test, createFixture, (store) => openKeyValueStorage(store, "the test's database")));
-}
-
-/**
- * Registers the tests of a complete {@link Storage}: its Raft log, snapshots and files.
- *
- * @param createFixture Called once for each test.
- * @throws {AgentError} With the code `"config-invalid"` if an argument is not a function.
- * @example
- * import { test } from "node:test";
- * import type { Storage } from "proconsul/storage";
- * import { testStorage } from "proconsul/storage/testing";
- *
- * // Your implementation.
- * declare function createTestDatabase(): Promise<{ url: string; drop(): Promise<void> }>;
- * declare function openMyStorage(url: string): Promise<Storage>;
- *
- * testStorage(test, async () => {
- *   const database = await createTestDatabase();
- *   return { open: () => openMyStorage(database.url), dispose: () => database.drop() };
- * });
- */
-export function testStorage(test: TestFunction, createFixture: () => Promise<StorageFixture<Storage>>): void {
-  storageContract(withFixture(test, createFixture, async (storage) => storage));
-}
-
-function storageContract(it: ContractTest<Storage>): void {
-  raftStoreContract(it);
-  snapshotStoreContract(it);
-  fileStoreContract(it);
-}
-
-/** `adapt` turns the store that a fixture opens into the subject of the tests. */
-function withFixture<Store, Subject extends { close(): Promise<void> }>(
-  test: TestFunction,
-  createFixture: () => Promise<StorageFixture<Store>>,
-  adapt: (store: Store) => Promise<Subject>,
-): ContractTest<Subject> {
-  parseSetting(callback, test, "test");
-  parseSetting(callback, createFixture, "createFixture");
-
-  return (name, body) =>
-    test(name, async () => {
-      const fixture = await createFixture();
-      let subject: Subject | undefined;
-
-      async function close(): Promise<void> {
-        const closing = subject;
-        subject = undefined;
-        await closing?.close();
-      }
-
-      async function reopen(): Promise<Subject> {
-        if (fixture.persistent !== false) await close();
-        subject ??= await adapt(await fixture.open());
-        return subject;
-      }
-
-      try {
-        await body(await reopen(), reopen);
-      } finally {
-        await close().finally(() => fixture.dispose());
-      }
-    });
+  storageContract(withFixture(test, createFixture, (store) => openKeyValueStorage(async () => store, "the test's database")));
 }

@@ -6,7 +6,7 @@ import { createStore, get, promisifyRequest, type UseStore } from "idb-keyval";
 import { AgentError } from "../../core/errors/errors.ts";
 import { directoryInUseCause } from "../../core/ports/storage.ts";
 import type { Millis } from "../../core/types/ids.ts";
-import type { KeyValueStore } from "./key-value-store.ts";
+import type { KeyValueStore } from "../shared/storage/key-value-store.ts";
 
 const storeName = "cells";
 /** After a reload, the page before may hold its lock for a moment longer. */

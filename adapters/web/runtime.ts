@@ -2,9 +2,9 @@
  * The ports over the standards of the web, for browsers and workerd. There are no sockets, files or
  * processes, so an agent here is a server by itself, and is asked through `fetch`.
  *
- *   Storage ─► key-value-storage.ts ─► key-value-{log,snapshots,files}.ts ─► KeyValueStore
- *                                                                            ├─► IndexedDB
- *                                                                            └─► a Durable Object's SQLite
+ *   Storage ─► adapters/shared/storage/key-value-storage.ts ─► KeyValueStore
+ *                                                              ├─► IndexedDB
+ *                                                              └─► a Durable Object's SQLite
  *
  * No file here imports a `node:` module. clock.ts, crypto.ts and host.ts are the other ports, and
  * embed.ts is the library.
@@ -14,14 +14,14 @@ import { AgentError } from "../../core/errors/errors.ts";
 import type { Host, LogLevel, LogMonitor, Runtime } from "../../core/ports/mod.ts";
 import { compression } from "../shared/compression.ts";
 import { createRandom, seedFromBytes } from "../shared/crypto/random.ts";
+import { openKeyValueStorage } from "../shared/storage/key-value-storage.ts";
+import type { OpenKeyValueStore } from "../shared/storage/key-value-store.ts";
 import { memoryStorage } from "../shared/storage/memory.ts";
 import { createTelemetry, type LogSink, type RootLogger } from "../shared/telemetry/telemetry.ts";
 import { createClock } from "./clock.ts";
 import { webCrypto } from "./crypto.ts";
 import { webHost } from "./host.ts";
 import { fetchClient } from "./http-client.ts";
-import { openKeyValueStorage } from "./key-value-storage.ts";
-import type { OpenKeyValueStore } from "./key-value-store.ts";
 
 export interface WebRuntimeOptions {
   readonly logSink: LogSink;
@@ -58,8 +58,8 @@ export function createRuntime({ logSink, logLevel, openStore }: WebRuntimeOption
     ...(typeof CompressionStream !== "undefined" && { compression }),
     async openStorage(name) {
       if (name === undefined) return memoryStorage();
-      if (openStore !== undefined) return openKeyValueStorage(await openStore(name), name);
-      const message = `Cannot keep data in "${name}": this platform has no storage. Give openStore, or use proconsul/edge`;
+      if (openStore !== undefined) return openKeyValueStorage(openStore, name);
+      const message = `Cannot keep data in "${name}": this platform has no storage. Pass the option "storage", or use proconsul/edge`;
       throw new AgentError("config-invalid", { message });
     },
   };

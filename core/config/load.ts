@@ -78,6 +78,8 @@ export interface ConfigSources {
    * setting.
    */
   readonly inMemory?: boolean;
+  /** The embedding program stores the data itself, so `data_dir` is a name and not a directory. */
+  readonly hasOwnStorage?: boolean;
   /** Replaces some of the built-in defaults, and of those of the dev mode. */
   readonly defaults?: Settings;
   /** Adds defaults that depend on what the sources say, such as those of a join code. */
@@ -160,7 +162,8 @@ export async function loadConfig(sources: ConfigSources, host: ConfigHost): Prom
   const config = convertSingleExpectedServer(built, warnings);
   // A join code brings a data directory.
   const { validateOnly = false, inMemory = validateOnly && Boolean(given.get("join_code")) } = sources;
-  await validateConfig(config, { settings: merged, host, warnings, validateOnly, inMemory });
+  const { hasOwnStorage = false } = sources;
+  await validateConfig(config, { settings: merged, host, warnings, validateOnly, inMemory, hasOwnStorage });
   reportUnsupported(given, warnings);
   warnAboutRatesWithoutMode(config, given, warnings);
   // A replica may share its configuration with the voters, and waits for them in any case.

@@ -24,6 +24,7 @@ export interface ValidateOptions {
   readonly warnings: string[];
   readonly validateOnly: boolean;
   readonly inMemory: boolean;
+  readonly hasOwnStorage: boolean;
 }
 
 /** Rejects with `AgentError("config-invalid")` and Consul's text. Adds to `warnings`. */
@@ -38,7 +39,7 @@ export async function validateConfig(config: AgentConfig, options: ValidateOptio
   refuseUnless(config.dataDir !== undefined || config.devMode || options.inMemory, "data_dir cannot be empty");
   checkUi(config, settings);
   await warnAboutUnusedFiles(config, options);
-  if (config.dataDir !== undefined) {
+  if (config.dataDir !== undefined && !options.hasOwnStorage) {
     const stat = await options.host.stat(config.dataDir).catch((error: unknown) => {
       throw new AgentError("config-invalid", { cause: error, message: `Error getting info on data_dir: ${messageOf(error)}` });
     });

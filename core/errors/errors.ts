@@ -36,12 +36,14 @@ export type ErrorCode =
   | "storage-failed"
   | "closed";
 
+/** The second argument of the constructor of {@link AgentError}. */
 export interface AgentErrorOptions {
   /**
    * A sentence that says what could not be done, why, and what the reader can do. Where clients
    * match on Consul's text, it is exactly that text.
    */
   readonly message: string;
+  /** The error that led to this one. */
   readonly cause?: unknown;
 }
 

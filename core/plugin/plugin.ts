@@ -151,7 +151,7 @@ export const auditListeners: ExtensionPoint<AuditListener> = { name: "audit-list
 /** Adds a function that the agent calls once a second, to update gauges. It must not throw. */
 export const gaugeEmitters: ExtensionPoint<() => void> = { name: "gauge-emitters" };
 
-/** `agent.on(node)` of an embedded agent uses the first extension. */
+/** `node(name)` of an embedded agent's internals uses the first extension. */
 export const repairApi: ExtensionPoint<RepairApi> = { name: "repair-api" };
 
 /** DNS asks the first extension about the names of prepared queries. */

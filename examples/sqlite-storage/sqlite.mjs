@@ -3,7 +3,7 @@ import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 
-/** @type {import("proconsul/storage").OpenKeyValueStore} */
+/** @type {import("proconsul").OpenKeyValueStore} */
 export async function openSqlite(dataDir) {
   // The data include ACL tokens and private keys, so other users must not read them.
   await mkdir(dataDir, { recursive: true, mode: 0o700 });

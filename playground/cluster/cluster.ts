@@ -9,9 +9,11 @@ import { signal } from "@preact/signals";
 import { type ClusterHandle, type ClusterMember, createEmbeddedCluster } from "../../adapters/compose/cluster/cluster.ts";
 import type { Preset } from "../../adapters/compose/embed.ts";
 import { featurePlugins } from "../../adapters/compose/features.ts";
+import { agentInternalsOf } from "../../adapters/compose/internals/internals.ts";
 import { createRuntime } from "../../adapters/web/runtime.ts";
 import { network } from "../../core/agent/network.ts";
 import type { Hooks } from "../../core/plugin/hooks.ts";
+import { isInternalPlugin } from "../../core/plugin/host.ts";
 import type { InternalPlugin } from "../../core/plugin/plugin.ts";
 import type { Clock, Timer } from "../../core/ports/clock.ts";
 import type { Millis } from "../../core/types/ids.ts";
@@ -58,7 +60,7 @@ export async function startCluster(clock: Clock): Promise<Cluster> {
   const preset: Preset = {
     createRuntime: (logging) => ({ ...createRuntime(logging), clock }),
     network,
-    plugins: [...featurePlugins, httpPlugin, summaryRpcMethodsPlugin, dns.plugin, observer],
+    plugins: [...featurePlugins.filter(isInternalPlugin), httpPlugin, summaryRpcMethodsPlugin, dns.plugin, observer],
   };
   return new Cluster({ handle: await createEmbeddedCluster(preset, { servers: 3, clients: 2, config }), clock, dns, hooks });
 }
@@ -190,7 +192,9 @@ export class Cluster {
     const isLocal = host === "localhost" || host === "127.0.0.1";
     const wanted = isLocal ? this.chosen.value : host === "leader" ? leaderAmong(this.agents.value)?.name : host;
     if (wanted === undefined) throw new Error('no server is the leader now. "agents" lists the servers');
-    const agent = this.#agents.find(({ member }) => member.name === wanted || member.config.advertiseAddr === wanted);
+    const agent = this.#agents.find(
+      ({ member }) => member.name === wanted || agentInternalsOf(member).config.advertiseAddr === wanted,
+    );
     if (agent !== undefined) return agent;
     throw new Error(`this page has no agent "${host}". It has ${this.#agents.map(({ member }) => member.name).join(", ")}`);
   }
@@ -225,8 +229,9 @@ export class Cluster {
 }
 
 function statusOf({ member, state, starts, partition }: Agent): AgentStatus {
-  const { name, config } = member;
-  const stats = state === "running" && config.server ? member.api.stats()["raft"] : undefined;
+  const { name } = member;
+  const { config, api } = agentInternalsOf(member);
+  const stats = state === "running" && config.server ? api.stats()["raft"] : undefined;
   const raft =
     stats?.["state"] === undefined
       ? undefined

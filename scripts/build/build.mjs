@@ -59,7 +59,9 @@ await build({
   entryPoints: {
     web,
     edge,
-    ...Object.fromEntries(["plugin", "features", "unstable", "storage"].map((name) => [`web-${name}`, sharing[name]])),
+    "web-plugin": sharing.plugin,
+    "web-features": sharing.features,
+    "web-unstable": "adapters/plugin/unstable.ts",
   },
   outdir,
   platform: "browser",
@@ -68,7 +70,7 @@ await build({
   minify: true,
 });
 const portable = { ...common, ...sourceMaps, outdir, platform: "neutral", splitting: false, banner: {} };
-await build({ ...portable, entryPoints: { rendezvous: "plugins/auto-join/rendezvous/extension.ts" } });
+await build({ ...portable, entryPoints: { rendezvous: "plugins/auto-join/rendezvous/mod.ts" } });
 await build({ ...portable, entryPoints: { fetch: "adapters/client/fetch/fetch.ts" }, minify: true });
 // Node, Bun and Deno load client-mesh.mjs, so this build needs none of their modules.
 const define = { "globalThis.process.getBuiltinModule": "undefined" };

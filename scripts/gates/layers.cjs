@@ -79,6 +79,8 @@ const layers = {
     ["adapters/plugin/support"],
     ["adapters/plugin/extensions"],
     ["adapters/plugin"],
+    ["adapters/compose/internals"],
+    ["adapters/plugin/unstable.ts"],
     stableOnly.map((name) => `plugins/${name}`),
     ["adapters/node-api/system", "adapters/node-api/http/connection", "adapters/client/fetch"],
     ["adapters/node-api/net", "adapters/node-api/processes"],

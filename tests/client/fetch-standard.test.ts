@@ -13,8 +13,8 @@ import { createClient as createPortableClient } from "../../adapters/client/fetc
 import { rewriteLocation } from "../../adapters/client/fetch/redirect.ts";
 import { serviceUrlOf } from "../../adapters/client/fetch/service-url.ts";
 import { connect, serve } from "../../adapters/client/mesh/mesh.ts";
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { createSite } from "../adapters/fetch/suite.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitLimit } from "../support/wait-limit.ts";

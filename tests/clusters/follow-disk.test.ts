@@ -1,6 +1,6 @@
 /** A live replica (docs/guides/follow.md) whose disk is full. */
 import { join } from "node:path";
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { FullDisk } from "../support/full-disk.ts";
 import { assert, describe, it } from "../support/harness.ts";

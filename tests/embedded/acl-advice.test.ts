@@ -1,9 +1,8 @@
 /** Explain, suggest and the resolving of tokens, across whole agents. */
 import { after, before } from "node:test";
-import type { ClusterHandle } from "../../adapters/compose/cluster/cluster.ts";
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { anonymousToken } from "../../core/acl/acl.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
+import type { AgentHandle, ClusterHandle } from "../support/embedded.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { typeHere } from "../support/type-here.ts";

@@ -2,11 +2,11 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import type { AuditEvent, Plugin } from "../../adapters/plugin/mod.ts";
 import { callOnce } from "../../core/rpc/client.ts";
 import { firstByte } from "../../core/rpc/first-byte.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { connectTo, GrpcClient, request } from "../support/grpc.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -313,7 +313,7 @@ describe("the life cycle of the audit log", () => {
     const log = createLog();
     writeFileSync(dirname(log.path), "a file instead of a directory");
     await assert.rejects(
-      createAgent({ listen: "none", log() {}, config: log.config }),
+      createAgent({ listen: "none", logger() {}, config: log.config }),
       /"audit" failed to start: .*must be in a directory/,
     );
   });
@@ -321,7 +321,7 @@ describe("the life cycle of the audit log", () => {
   it("while the audit log cannot be written, writes succeed, and the agent counts the entries and warns", async () => {
     const log = createLog();
     const telemetry = { prometheus_retention_time: "1h" };
-    await using agent = await createAgent({ listen: "none", log() {}, config: { ...log.config, telemetry } });
+    await using agent = await createAgent({ listen: "none", logger() {}, config: { ...log.config, telemetry } });
     rmSync(dirname(log.path), { recursive: true });
     writeFileSync(dirname(log.path), "a file instead of a directory");
     for (const key of ["a", "b"]) assert.equal(await send(agent, `PUT /v1/kv/${key}`), true);
@@ -416,7 +416,7 @@ describe("addAuditSink", () => {
       },
     };
     const collector: Plugin = { name: "collector", setup: ({ addAuditSink }) => addAuditSink((event) => events.push(event)) };
-    const agent = await createAgent({ listen: "none", log() {}, plugins: [hostile, collector] });
+    const agent = await createAgent({ listen: "none", logger() {}, plugins: [hostile, collector] });
     assert.equal(await send(agent, "PUT /v1/kv/a"), true);
     await send(agent, "GET /v1/kv/guarded");
     await agent.stop();

@@ -1,8 +1,8 @@
 /** The cache of a client agent, through HTTP and DNS on real sockets. */
 import { Resolver } from "node:dns/promises";
-import type { ClusterMember, CreateClusterOptions } from "../../adapters/compose/cluster/cluster.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
 import { aclApi } from "../support/acl-api.ts";
+import type { ClusterMember, CreateClusterOptions } from "../support/embedded.ts";
 import { createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { registration, serviceFields } from "../support/registration.ts";

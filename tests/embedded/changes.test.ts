@@ -1,7 +1,7 @@
 /** Changes and history through `createAgent`. */
 
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { text } from "../../core/values/bytes.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { openChanges, take } from "../support/server-sent-events.ts";

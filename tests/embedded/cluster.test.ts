@@ -1,7 +1,7 @@
 /** `createCluster`, and agents that meet within one process. */
 import { Resolver } from "node:dns/promises";
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import type { InternalPlugin } from "../../core/plugin/plugin.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";
@@ -30,7 +30,7 @@ describe("createCluster", () => {
     assert.deepEqual(await resolver.resolve4("client-2.node.consul"), [client.config.advertiseAddr]);
     const body = JSON.stringify({ Name: "real", TCP: new URL(client.url!).host, Interval: "1h" });
     await client.fetch("/v1/agent/check/register", { method: "PUT", body });
-    await client.on(client.name).runCheck("real");
+    await client.node(client.name).runCheck("real");
     assert.equal((await (await client.fetch("/v1/agent/checks")).json()).real.Status, "passing");
 
     const first = await cluster.leader();
@@ -138,7 +138,7 @@ describe("createAgent", () => {
   it("a server logs a warning when it joins another server that bootstrapped a separate cluster", async () => {
     const log: string[] = [];
     await using first = await createAgent({ config: { node_name: "a" } });
-    await using second = await createAgent({ config: { node_name: "b" }, log: (line) => log.push(line) });
+    await using second = await createAgent({ config: { node_name: "b" }, logger: (line) => log.push(line) });
     const warnings = async () => log.filter((line) => /have each bootstrapped a cluster.*retry_join/.test(line)).length;
     assert.equal(await warnings(), 0);
     await second.cluster.join([first.joinAddress!], "lan");

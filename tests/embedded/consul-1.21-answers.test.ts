@@ -1,6 +1,7 @@
 /** Unusual requests to which Consul 1.21 responds differently from 1.8.7. */
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
+
 import { aclConfig, hcl, managementSecret, tokenWith } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";
@@ -50,7 +51,7 @@ describe("a registration that the servers would refuse", () => {
 
   it("an agent starts with a mesh gateway that has the metadata consul-wan-federation in a file, but not over HTTP", async () => {
     const service = { name: "gateway", kind: "mesh-gateway", port: 443, meta: { "consul-wan-federation": "1" } };
-    await using agent = await createAgent({ listen: "none", log() {}, config: { service } });
+    await using agent = await createAgent({ listen: "none", logger() {}, config: { service } });
     assert.match(agent.config.warnings.join(), /servers will refuse service "gateway".*reserved for internal use/);
     assert.match((await register(agent, service)).text, /reserved for internal use/);
   });

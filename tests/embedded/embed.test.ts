@@ -124,10 +124,10 @@ describe("createAgent", () => {
     await assert.rejects(agent.local.updateTtl("a", "fail" as never), /Invalid check status: 'fail'/);
     const misspelt: object = { serviceID: "web" };
     const unknown = /has no "serviceID"/;
-    await assert.rejects(agent.on(agent.config.nodeName).setMaintenance(true, misspelt), unknown);
-    await assert.rejects(agent.since(misspelt), unknown);
+    await assert.rejects(agent.node(agent.config.nodeName).setMaintenance(true, misspelt), unknown);
+    await assert.rejects(agent.checkStatusTimes(misspelt), unknown);
     await assert.rejects(agent.history("key", misspelt), unknown);
-    assert.throws(() => agent.on("node", misspelt), unknown);
+    assert.throws(() => agent.node("node", misspelt), unknown);
     assert.throws(() => agent.changes(misspelt), unknown);
     await agent.stop();
   });
@@ -168,7 +168,7 @@ describe("createAgent", () => {
     const agent = await createAgent({
       listen: "none",
       config: { raft_snapshot_threshold: 20, raft_snapshot_interval: "1ms" },
-      log: (line) => {
+      logger: (line) => {
         if (line.includes("starting snapshot")) {
           saving = true;
           turns = 0;

@@ -2,7 +2,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { temporaryFolder } from "../support/program.ts";

@@ -1,7 +1,8 @@
 /** The busiest callers and slow requests in whole agents. */
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
+
 import type { Plugin } from "../../adapters/plugin/mod.ts";
 import { aclConfig, hcl, managementSecret, tokenWith } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";
@@ -47,9 +48,9 @@ describe("tracing load", () => {
       name: "slow",
       setup: ({ addRoute }) => addRoute({ path: "/v1/slow", handler: () => released.then(() => new Response()) }),
     };
-    await using server = await createAgent({ log });
+    await using server = await createAgent({ logger: log });
     await using client = await createAgent({
-      log,
+      logger: log,
       plugins: [plugin],
       config: { node_name: "c", server: false, retry_join: [server.joinAddress] },
     });
@@ -73,7 +74,7 @@ describe("tracing load", () => {
 it("the log line of a slow request that found no leader has the error no-leader", async () => {
   const lines: string[] = [];
   const config = { bootstrap: false, bootstrap_expect: 3, performance: { rpc_hold_timeout: "1100ms" } };
-  await using agent = await createAgent({ log: (line) => void lines.push(line), config });
+  await using agent = await createAgent({ logger: (line) => void lines.push(line), config });
   await agent.fetch(`/v1/session/renew/${crypto.randomUUID()}`, { method: "PUT" });
   const line = await waitFor(async () => lines.find((one) => /Slow request.*renew/.test(one)), Boolean);
   assert.match(line ?? "", / error=no-leader/);

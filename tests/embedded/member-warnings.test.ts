@@ -1,10 +1,10 @@
 /** GET /v1/agent/members/warnings with ACLs. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import type { JsonObject } from "../../core/types/json.ts";
 import type { WarningType } from "../../core/warnings/warnings.ts";
 import type { MemberWarnings } from "../../plugins/ui/rules/warnings.ts";
 import { aclConfig, hcl, managementSecret, tokenWith } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";

@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
 import { createClient } from "../../adapters/client/client.ts";
-import type { AgentHandle, CreateAgentOptions } from "../../adapters/compose/embed.ts";
 import type { CheckType, Plugin } from "../../adapters/plugin/mod.ts";
+import type { AgentHandle, CreateAgentOptions } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";
@@ -140,7 +140,7 @@ describe("checks of a plugin's type", () => {
     await using agent = await startAgent({
       plugins,
       config: { ...allowed, check, log_level: "trace" },
-      log: (line) => shown.push(line),
+      logger: (line) => shown.push(line),
     });
     assert.match(await register(agent, { settings: { password: settings.password } }), /received \{"password":"\*\*\*"\}/);
 

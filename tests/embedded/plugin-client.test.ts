@@ -1,7 +1,8 @@
 /** The client of a plugin and of an embedded agent, and leader tasks, in clusters. */
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
+
 import type { Client, Plugin } from "../../adapters/plugin/mod.ts";
 import { aclConfig, hcl, managementSecret, tokenWith } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { agentWith, deferred, skipDelays, statusOf, waitForStatus, whenAborted } from "../support/plugins.ts";

@@ -1,16 +1,16 @@
 /** `addDnsZone` in a real agent. tests/plugins/dns/zones.test.ts has the details of the answers. */
 import { Resolver } from "node:dns/promises";
 import type { CaaAnswer, MxAnswer, SrvAnswer, TxtAnswer } from "dns-packet";
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import type { DnsZone, Plugin, PluginLifecycle } from "../../adapters/plugin/mod.ts";
 import { internalsOf } from "../../adapters/plugin/unstable.ts";
 import { lookUp } from "../support/dns.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { listingsOf } from "../support/listings.ts";
 import { waitFor, waitLimit } from "../support/wait-limit.ts";
 
-const start = (...plugins: Plugin[]) => createAgent({ plugins, log() {} });
+const start = (...plugins: Plugin[]) => createAgent({ plugins, logger() {} });
 const query = ({ dns }: AgentHandle, name: string) => lookUp({ address: dns!.host, ports: { dns: dns!.port } }, name);
 const statusOf = (agent: AgentHandle, name: string) => agent.api.plugins().find((plugin) => plugin.name === name)!;
 

@@ -1,6 +1,5 @@
 /** Repairs with ACLs: the caller's token reaches servers, and never the owner of the service. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { decode, encode } from "../../core/codec/msgpack.ts";
 import { repairApi } from "../../core/plugin/plugin.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
@@ -9,6 +8,7 @@ import { type Bytes, text } from "../../core/values/bytes.ts";
 import type { RepairDispatcher } from "../../plugins/repair/repair.ts";
 import { decodeReply, encodeForwardedRepair } from "../../plugins/repair/wire.ts";
 import { aclConfig, managementSecret, tokenWith } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";

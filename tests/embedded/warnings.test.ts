@@ -1,7 +1,8 @@
 /** The warnings of plugins, and who may read an agent's warnings. */
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
+
 import type { Plugin, PluginWarning, PluginWarnings } from "../../adapters/plugin/mod.ts";
 import type { WarningType } from "../../core/warnings/warnings.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { waitFor } from "../support/wait-limit.ts";
@@ -22,7 +23,7 @@ async function startWithPlugin(): Promise<{ agent: AgentHandle; warnings: Plugin
       warnings = context.warnings;
     },
   };
-  const agent = await createAgent({ plugins: [plugin], log() {} });
+  const agent = await createAgent({ plugins: [plugin], logger() {} });
   return { agent, warnings: warnings! };
 }
 
@@ -81,7 +82,7 @@ describe("the warnings of a plugin", () => {
         stop: () => warnings.raise(stale),
       }),
     };
-    await using agent = await createAgent({ plugins: [plugin], log() {} });
+    await using agent = await createAgent({ plugins: [plugin], logger() {} });
     const listed = await waitFor(
       () => listWarnings(agent),
       (all) => all.some(({ Code }) => Code === "plugin-failed"),

@@ -1,7 +1,7 @@
 /** The same auth methods, binding rules and JWTs go to our agent and to the real Consul. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { testIssuer, variable } from "../support/jwt.ts";

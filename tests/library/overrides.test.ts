@@ -1,8 +1,8 @@
 /** Replacing an agent's ports and plugins by their tokens. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Logger } from "proconsul";
-import { createAgent, override, tokens } from "proconsul";
+import { createAgent } from "proconsul";
+import { agentInternalsOf, type Logger, override, tokens } from "proconsul/unstable";
 
 test("overriding tokens.logger sends an embedded agent's log to the application's logger", async () => {
   const records: string[] = [];
@@ -24,7 +24,7 @@ test("overriding tokens.clock sets the wall time of an embedded agent", async ()
   }));
   await using agent = await createAgent({ listen: "none", overrides: [fixed] });
   await agent.fetch("/v1/kv/a", { method: "PUT", body: "1" });
-  assert.equal((await agent.history("a"))[0]?.time, moment);
+  assert.equal((await agentInternalsOf(agent).history("a"))[0]?.time, moment);
 });
 
 test("overriding tokens.storage wraps how an embedded agent opens its storage", async () => {

@@ -4,13 +4,13 @@
  */
 import { generateKeyPairSync } from "node:crypto";
 import { gunzipSync } from "node:zlib";
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { createRuntime } from "../../adapters/node/runtime.ts";
 import { dryRunRestore, verifyArchive } from "../../core/archive/verify.ts";
 import { type Encodable, Float } from "../../core/codec/msgpack.ts";
 import { encodeTime } from "../../core/endpoints/wire/values.ts";
 import { RpcClient } from "../../core/rpc/client.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { temporaryFolder } from "../support/program.ts";

@@ -60,7 +60,7 @@ function assertPrints({ code, stdout, stderr }: Finished, expected: string): voi
 }
 
 const writesKey = (options: object): string => `
-  const agent = await createAgent({ ...${JSON.stringify(options)}, log() {} });
+  const agent = await createAgent({ ...${JSON.stringify(options)}, logger() {} });
   console.log((await (await agent.fetch("/v1/kv/a", { method: "PUT", body: "1" })).text()).trim());
   await agent.stop();`;
 

@@ -170,7 +170,7 @@ describe("the npm package", () => {
   it("the embedding guide's three-agent example forms a cluster from the npm package", async () => {
     const [, agents] = embedding;
     const after = `
-console.log("members:", client.cluster.members("lan").map(({ name }) => name).sort().join(" "));
+console.log("members:", (await (await client.fetch("/v1/agent/members")).json()).map(({ Name }) => Name).sort().join(" "));
 for (const agent of [client, server, first]) await agent.stop();`;
     writeFileSync(join(app, "agents.mjs"), `import { createAgent } from "proconsul";\n${agents}${after}`);
     const { code, stdout, stderr } = await start(program, "agents.mjs");

@@ -1,6 +1,5 @@
 /** Which requests are audited, and what events omit. audit-settings.test.ts has the files. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/node/embed.ts";
 import type { AuditEvent, Plugin } from "../../adapters/plugin/mod.ts";
 import { internalsOf } from "../../adapters/plugin/unstable.ts";
 import { auditedMethods } from "../../core/agent/requests/rpc.ts";
@@ -10,6 +9,7 @@ import { callOnce } from "../../core/rpc/client.ts";
 import { firstByte } from "../../core/rpc/first-byte.ts";
 import { httpRoutes, routeTableExtensionPoint } from "../../plugins/http/route.ts";
 import { managementSecret } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { GrpcClient, request } from "../support/grpc.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { testIssuer } from "../support/jwt.ts";

@@ -1,7 +1,7 @@
 /** The token that a request carries to another datacenter, on each path that leads there. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/node/embed.ts";
 import { managementSecret } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { type Json, MemoryCluster, manage, send } from "./memory-cluster.ts";
 

@@ -1,7 +1,7 @@
 /** The permissions of gRPC calls. tests/plugins/grpc has the subscriptions within a datacenter. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/node/embed.ts";
 import { managementSecret } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { GrpcClient, request, viewOf } from "../support/grpc.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { createToken, MemoryCluster, manage } from "./memory-cluster.ts";

@@ -1,7 +1,7 @@
 /** Who may read the changes of the catalog, and which old values the servers keep. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/node/embed.ts";
 import { managementSecret } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { createToken, type Json, MemoryCluster, manage, saveAndRestore, send } from "./memory-cluster.ts";
 import { itInSimulation, type SimulatedAgent } from "./simulated-agents.ts";

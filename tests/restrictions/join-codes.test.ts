@@ -1,12 +1,12 @@
 /** The fields of join codes, as a server applies them to the requests of new agents. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/node/embed.ts";
 import { createCrypto } from "../../adapters/node-api/crypto.ts";
 import { parseCode } from "../../core/acl/join-code.ts";
 import { createKeyPair, openResponse, sealRequest } from "../../core/acl/join-code-exchange.ts";
 import { type EnrollRuntime, redeem as redeemOverSockets } from "../../plugins/join-codes/redeem.ts";
 import { redeemCall } from "../../plugins/join-codes/wire.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, type Cleanup, describe, it, itWithCleanup } from "../support/harness.ts";
 import { joinCodesAt } from "../support/join-codes.ts";

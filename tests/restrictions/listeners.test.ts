@@ -1,7 +1,7 @@
 /** Where an agent listens, and what its HTTP server admits. */
 import { statSync } from "node:fs";
 import { join } from "node:path";
-import { override, tokens } from "../../adapters/compose/tokens.ts";
+import { override, tokens } from "../../adapters/compose/internals/tokens.ts";
 import type { ByteStream } from "../../core/ports/mod.ts";
 import { text, utf8 } from "../../core/values/bytes.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";

@@ -4,10 +4,9 @@
  * Time passes only in `pass`, while messages arrive without delay. Unlike in the simulator, a
  * request can therefore wait for real work, such as a signature or gzip, without timing out.
  */
-import { override, tokens } from "../../adapters/compose/tokens.ts";
+import { override, tokens } from "../../adapters/compose/internals/tokens.ts";
 import type { Machine } from "../../adapters/memory-network/machine.ts";
 import { Network } from "../../adapters/memory-network/network.ts";
-import type { AgentHandle, CreateAgentOptions } from "../../adapters/node/embed.ts";
 import { createRandom, seedOf } from "../../adapters/shared/crypto/random.ts";
 import type { Value } from "../../core/codec/msgpack.ts";
 import type { Struct } from "../../core/endpoints/wire/values.ts";
@@ -18,6 +17,7 @@ import { firstByte } from "../../core/rpc/first-byte.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { EventQueue } from "../simulator/event-queue.ts";
 import { aclConfig, hcl, managementSecret } from "../support/acl.ts";
+import type { AgentHandle, CreateAgentOptions } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert } from "../support/harness.ts";
 import { settle } from "../support/virtual-clock.ts";

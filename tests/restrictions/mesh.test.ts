@@ -1,7 +1,7 @@
 /** The fields of intentions, config entries and the CA. tests/plugins/connect has the rest. */
 import { X509Certificate } from "node:crypto";
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/node/embed.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { createToken, MemoryCluster, manage, saveAndRestore, statusOf } from "./memory-cluster.ts";
 

@@ -4,11 +4,11 @@
  * operator's HTTP request before any RPC. For a client agent, the RPC method is the only check.
  */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/node/embed.ts";
 import { encodeUserEvent } from "../../core/agent/events/payload.ts";
 import { fetchSnapshot, pushSnapshot } from "../../core/archive/stream.ts";
 import { messageOf } from "../../core/errors/errors.ts";
 import { rpcMethods } from "../../core/plugin/server.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { createPolicy, createToken, type Json, MemoryCluster, manage, send } from "./memory-cluster.ts";
 

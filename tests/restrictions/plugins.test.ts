@@ -1,8 +1,8 @@
 /** The permissions of the stable plugin interface. tests/adapters/plugin has the rest. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/node/embed.ts";
 import type { Plugin } from "../../adapters/plugin/mod.ts";
 import { managementSecret } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { createToken, MemoryCluster, manage, statusOf } from "./memory-cluster.ts";
 

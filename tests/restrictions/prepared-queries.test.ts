@@ -1,7 +1,7 @@
 /** The fields of prepared queries. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/node/embed.ts";
 import { managementSecret } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { variable } from "../support/jwt.ts";
 import { createToken, type Json, MemoryCluster, manage, saveAndRestore, send, statusOf } from "./memory-cluster.ts";

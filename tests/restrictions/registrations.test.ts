@@ -1,6 +1,6 @@
 /** The fields of services, checks and user events, on their way from one agent to another. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/node/embed.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { createToken, type Json, MemoryCluster, manage, statusOf } from "./memory-cluster.ts";
 

@@ -1,12 +1,12 @@
 /** Who may change or inspect the services of another agent through /v1/agent/on/. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/node/embed.ts";
 import { decode, encode } from "../../core/codec/msgpack.ts";
 import { repairApi } from "../../core/plugin/plugin.ts";
 import { type Bytes, text } from "../../core/values/bytes.ts";
 import type { RepairDispatcher } from "../../plugins/repair/repair.ts";
 import { decodeReply, encodeForwardedRepair } from "../../plugins/repair/wire.ts";
 import { managementSecret } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { createToken, MemoryCluster, manage, send, statusOf } from "./memory-cluster.ts";
 

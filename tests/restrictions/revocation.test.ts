@@ -3,8 +3,8 @@
  * below pass through them.
  */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/node/embed.ts";
 import { hcl, managementSecret } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { GrpcClient } from "../support/grpc.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { createPolicy, createToken, type Json, MemoryCluster, manage, send } from "./memory-cluster.ts";

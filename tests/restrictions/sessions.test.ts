@@ -3,8 +3,8 @@
  * tests/cases/catalog has their rules in the catalog alone.
  */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/node/embed.ts";
 import { managementSecret } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { createToken, MemoryCluster, manage, saveAndRestore, send, statusOf } from "./memory-cluster.ts";
 

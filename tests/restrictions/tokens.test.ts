@@ -1,7 +1,7 @@
 /** The fields of tokens, policies and roles, at every kind of agent that resolves a token. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../adapters/node/embed.ts";
 import { hcl, managementSecret } from "../support/acl.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { createPolicy, createToken, type Json, MemoryCluster, manage, saveAndRestore, send, statusOf } from "./memory-cluster.ts";
 

@@ -11,7 +11,7 @@ import { createClock } from "../../adapters/node-api/system/clock.ts";
 import { memoryStorage } from "../../adapters/shared/storage/memory.ts";
 import { WalRaftStore } from "../../adapters/shared/storage/raft-store.ts";
 import { collect, entry, stream } from "../../adapters/storage/test-data.ts";
-import { testStorage } from "../../adapters/storage/testing.ts";
+import { testStorage } from "../../adapters/storage/unstable.ts";
 import { AgentError } from "../../core/errors/errors.ts";
 import type { LogEntry, RaftWrite, Storage } from "../../core/ports/storage.ts";
 import { utf8 } from "../../core/values/bytes.ts";

@@ -6,7 +6,6 @@ import { devNull, tmpdir } from "node:os";
 import { join } from "node:path";
 import { createServer } from "node:tls";
 import type * as x509Types from "@peculiar/x509";
-import type { AgentHandle, CreateAgentOptions } from "../../adapters/compose/embed.ts";
 import { createNodeApiRuntime } from "../../adapters/node-api/runtime.ts";
 import type { DnsZone, Plugin } from "../../adapters/plugin/mod.ts";
 import type { Agent } from "../../core/agent/agent.ts";
@@ -24,6 +23,7 @@ import { text, utf8 } from "../../core/values/bytes.ts";
 import { noWarnings } from "../../core/warnings/warnings.ts";
 import { readAll } from "../contract/streams.ts";
 import { testAuthority } from "../support/certificates.ts";
+import type { AgentHandle, CreateAgentOptions } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { helloOf } from "../support/hello.ts";
@@ -64,7 +64,7 @@ function scene(name: string, play: (scene: Scene) => Promise<void>, declare: typ
     const start: Scene["start"] = async (config, options) => {
       const longTimeouts = { rpc_handshake_timeout: "3m", https_handshake_timeout: "3m" };
       const all = { node_name: `n${agents.length}`, limits: longTimeouts, ...files, ...config };
-      const agent = await createAgent({ config: all, log: (line) => lines.push(line), ...options });
+      const agent = await createAgent({ config: all, logger: (line) => lines.push(line), ...options });
       agents.push(agent);
       return agent;
     };
@@ -347,7 +347,7 @@ describe("HTTPS", () => {
       ];
       const agent = await start({ checks, enable_agent_tls_for_checks: lends, server_name: "server.dc1.consul" });
       for (const { name } of checks) {
-        const run = await agent.on(agent.config.nodeName).runCheck(name);
+        const run = await agent.node(agent.config.nodeName).runCheck(name);
         assert.equal(run.status, lends ? "passing" : "critical", JSON.stringify(run));
       }
     }

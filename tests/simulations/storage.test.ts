@@ -4,7 +4,7 @@
 
 import { createRandom, seedOf } from "../../adapters/shared/crypto/random.ts";
 import { entry } from "../../adapters/storage/test-data.ts";
-import { testStorage } from "../../adapters/storage/testing.ts";
+import { testStorage } from "../../adapters/storage/unstable.ts";
 import type { Storage } from "../../core/ports/storage.ts";
 import { utf8 } from "../../core/values/bytes.ts";
 import { SimFiles } from "../simulator/files.ts";

@@ -1,5 +1,5 @@
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
 import { type ConnectApi, connectApi } from "../../plugins/connect/plugin.ts";
+import type { AgentHandle } from "./embedded.ts";
 
 /** Returns what the plugin "connect" of a running agent offers to other plugins. */
 export function connectOf(agent: Pick<AgentHandle, "extensions">): ConnectApi {

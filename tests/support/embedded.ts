@@ -1,10 +1,43 @@
-/** The library of the runtime on which the test runs. */
-type Library = typeof import("../../adapters/node/embed.ts");
+/**
+ * The library of the runtime on which the test runs. For convenience, its handles also have the
+ * members of `agentInternalsOf`. The tests in tests/library use the real handles.
+ */
+import { type AgentInternals, agentInternalsOf } from "../../adapters/compose/internals/internals.ts";
+import type * as Library from "../../adapters/node/embed.ts";
+import type { AnyPlugin } from "../../core/plugin/host.ts";
 
-function library(): Promise<Library> {
+/** Tests also pass plugins of the internal interface. */
+type Plugins = { readonly plugins?: readonly (NonNullable<Library.CreateAgentOptions["plugins"]>[number] | AnyPlugin)[] };
+
+export type CreateAgentOptions = Omit<Library.CreateAgentOptions, "plugins"> & Plugins;
+export type CreateClusterOptions = Omit<Library.CreateClusterOptions, "plugins"> & Plugins;
+export type AgentHandle = Library.AgentHandle & AgentInternals;
+export type ClusterMember = Library.ClusterMember & AgentInternals;
+
+export interface ClusterHandle extends Library.ClusterHandle {
+  readonly servers: readonly ClusterMember[];
+  readonly clients: readonly ClusterMember[];
+  leader(): Promise<ClusterMember>;
+}
+
+function library(): Promise<typeof Library> {
   if ("Bun" in globalThis) return import("../../adapters/bun/embed.ts");
   return "Deno" in globalThis ? import("../../adapters/deno/embed.ts") : import("../../adapters/node/embed.ts");
 }
 
-export const createAgent: Library["createAgent"] = async (options) => (await library()).createAgent(options);
-export const createCluster: Library["createCluster"] = async (options) => (await library()).createCluster(options);
+export async function createAgent(options?: CreateAgentOptions): Promise<AgentHandle> {
+  return withInternals(await (await library()).createAgent(options));
+}
+
+export async function createCluster(options?: CreateClusterOptions): Promise<ClusterHandle> {
+  const cluster = await (await library()).createCluster(options);
+  for (const member of [...cluster.servers, ...cluster.clients]) withInternals(member);
+  return cluster as ClusterHandle;
+}
+
+/** Adds getters, so that they follow a reload of the agent and the restart of a member. */
+export function withInternals(agent: Library.AgentHandle): AgentHandle {
+  for (const key of Object.keys(agentInternalsOf(agent)) as (keyof AgentInternals)[])
+    Object.defineProperty(agent, key, { enumerable: true, get: () => agentInternalsOf(agent)[key] });
+  return agent as AgentHandle;
+}

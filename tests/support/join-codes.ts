@@ -1,6 +1,7 @@
 /** Manages join codes through an agent's HTTP API. */
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
+
 import { defaultJoinCodeLimits, type JoinCodeLimits, type ListedJoinCode } from "../../core/catalog/model/join-code-records.ts";
+import type { AgentHandle } from "./embedded.ts";
 
 /** The methods reject with the status and the text of an error. */
 export function joinCodesAt(agent: Pick<AgentHandle, "fetch">, token = "") {

@@ -1,14 +1,15 @@
 /** Embedded agents with one plugin of the stable interface. */
-import type { AgentHandle, CreateAgentOptions } from "../../adapters/compose/embed.ts";
-import { type Override, override, tokens } from "../../adapters/compose/tokens.ts";
+
+import { type Override, override, tokens } from "../../adapters/compose/internals/tokens.ts";
 import type { Plugin } from "../../adapters/plugin/mod.ts";
 import type { PluginStatus } from "../../core/api/plugins.ts";
+import type { AgentHandle, CreateAgentOptions } from "./embedded.ts";
 import { createAgent } from "./embedded.ts";
 import { waitFor } from "./wait-limit.ts";
 
 /** Starts an agent without sockets, whose plugin has the name "subject". */
 export function agentWith(setup: NonNullable<Plugin["setup"]>, options: CreateAgentOptions = {}): Promise<AgentHandle> {
-  return createAgent({ listen: "none", log() {}, plugins: [{ name: "subject", setup }], ...options });
+  return createAgent({ listen: "none", logger() {}, plugins: [{ name: "subject", setup }], ...options });
 }
 
 export function statusOf(agent: AgentHandle): PluginStatus {

@@ -19,7 +19,7 @@ const fixtures = join(root, "tests/targets/bundlers");
 const tarball = packClone();
 
 const entries = Object.keys(libraryEntries()).map((path) => posix.join("proconsul", path));
-const serverOnlyEntries = ["proconsul/cli", "proconsul/storage/testing"];
+const serverOnlyEntries = ["proconsul/cli", "proconsul/testing"];
 const portableEntries = entries.filter((entry) => !serverOnlyEntries.includes(entry));
 
 interface Runtime {

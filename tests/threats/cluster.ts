@@ -3,8 +3,7 @@
  * has joined with a code. It has encrypted gossip, mutual TLS, and ACLs that deny by default.
  */
 import { dirname, join } from "node:path";
-import type { AgentHandle } from "../../adapters/compose/embed.ts";
-import { override, tokens } from "../../adapters/compose/tokens.ts";
+import { override, tokens } from "../../adapters/compose/internals/tokens.ts";
 import type { ServerRpc } from "../../core/agent/server/rpc.ts";
 import { subscribeHandlers } from "../../core/agent/server/subscriptions/rpc.ts";
 import type { CertificateWithKey } from "../../core/ports/certificates.ts";
@@ -12,6 +11,7 @@ import type { ByteStream } from "../../core/ports/streams.ts";
 import { firstByte } from "../../core/rpc/first-byte.ts";
 import { managementSecret } from "../support/acl.ts";
 import { autoEncryptConfigs } from "../support/auto-encrypt.ts";
+import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, type Cleanup } from "../support/harness.ts";
 import { joinCodesAt } from "../support/join-codes.ts";

@@ -9,8 +9,10 @@ import type { Clock } from "../../../core/ports/mod.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { integer, listOf, type Rules, rule } from "../../../core/values/rules.ts";
 import { memoryStorage } from "../../shared/storage/memory.ts";
+import { prefixLogger } from "../agent-logger.ts";
 import { type AgentHandle, agentRules, type CreateAgentOptions, createEmbeddedAgent, type Preset } from "../embed.ts";
-import { type Override, override, tokens } from "../tokens.ts";
+import { agentInternalsOf } from "../internals/internals.ts";
+import { type Override, override, tokens } from "../internals/tokens.ts";
 import { MemoryNetwork, memoryNetworkPortNumbers } from "./network.ts";
 
 /** Each member joins all others, so that all know each other at once. */
@@ -30,8 +32,11 @@ const settings = {
   autopilot: { cleanup_dead_servers: false },
 };
 
-/** `config` and `plugins` apply to every member. Each line of `log` begins with a member's name. */
-export interface CreateClusterOptions extends Pick<CreateAgentOptions, "config" | "plugins" | "log"> {
+/**
+ * The options of `createCluster`. `config`, `plugins` and `without` apply to every member. Each
+ * line or message that `logger` receives begins with a member's name.
+ */
+export interface CreateClusterOptions extends Pick<CreateAgentOptions, "config" | "plugins" | "logger" | "without"> {
   /** The number of servers. Together with `clients`, at most 50. Default: 3. */
   readonly servers?: number;
   /** The number of client agents. Default: 0. */
@@ -43,7 +48,8 @@ const clusterRules: Rules<CreateClusterOptions> = {
   clients: integer(),
   config: agentRules.config,
   plugins: agentRules.plugins,
-  log: agentRules.log,
+  logger: agentRules.logger,
+  without: agentRules.without,
 };
 
 /**
@@ -59,7 +65,7 @@ export interface ClusterMember extends AgentHandle {
    */
   kill(): Promise<void>;
   /**
-   * Kills the agent if it is running, and starts it again with its data. `url`, `dns`, `store` and
+   * Kills the agent if it is running, and starts it again with its data. `url`, `dns`, `consul` and
    * the other fields then refer to the new agent. A partition stays in effect.
    *
    * @throws {AgentError} With the code `"bad-request"` if the cluster has been stopped.
@@ -154,7 +160,7 @@ export async function createEmbeddedCluster(preset: Preset, given?: CreateCluste
   };
 }
 
-const addressOf = (member: ClusterMember): string => member.config.advertiseAddr;
+const addressOf = (member: ClusterMember): string => agentInternalsOf(member).config.advertiseAddr;
 
 function addressesOf({ members }: ClusterContext, companions: readonly ClusterMember[]): string[] {
   const member = rule<ClusterMember>("a member of this cluster", (given) => members.includes(given));
@@ -165,16 +171,17 @@ async function addMember(context: ClusterContext, name: string, role: object): P
   const { preset, options, network, running } = context;
   const machine = network.add(name);
   const { address } = machine;
-  const { config = {}, plugins = [], log } = options;
+  const { config = {}, plugins = [], without = [], logger } = options;
   const others = () => [...running].map(addressOf).filter((other) => other !== address && !network.isCutOff(other));
-  const overrides = [...network.overridesFor(machine), ...memoryDisk()];
+  const overrides = [...network.overridesFor(machine), memoryDisk()];
   const start = (): Promise<AgentHandle> =>
     createEmbeddedAgent(
       { ...preset, overrides, settings },
       {
         config: { ...config, ...role, retry_join: others(), node_name: name, bind_addr: address },
         plugins,
-        ...(log === undefined ? {} : { log: (line) => log(`${name} ${line}`) }),
+        without,
+        ...(logger !== undefined && { logger: prefixLogger(logger, name) }),
       },
     );
   let agent = await start();
@@ -196,7 +203,7 @@ async function addMember(context: ClusterContext, name: string, role: object): P
     await kill();
     network.restart(machine);
     agent = await start();
-    running.add(Object.assign(copyFields(member, agent), own));
+    running.add(Object.assign(member, agent, own));
   };
   const own = {
     name,
@@ -215,30 +222,21 @@ async function addMember(context: ClusterContext, name: string, role: object): P
       if (!network.isCutOff(address)) return;
       network.heal(address);
       // Gossip by itself looks for failed members only every 30 s.
-      if (running.has(member) && others().length > 0) await agent.cluster.join(others(), "lan");
+      if (running.has(member) && others().length > 0) await agentInternalsOf(agent).cluster.join(others(), "lan");
     },
   };
-  const member: ClusterMember = Object.assign(copyFields({}, agent), own);
+  const member: ClusterMember = { ...agent, ...own };
   context.members.push(member);
   running.add(member);
 }
 
 /** Gives all starts of one member the same storage, which therefore never closes. */
-function memoryDisk(): readonly Override[] {
+function memoryDisk(): Override {
   const storage = { ...memoryStorage(), close: async () => {} };
-  return [
-    override(tokens.storage, () => async () => storage),
-    // Validation looks for the directory, for which Deno would need a permission.
-    override(
-      tokens.port("host"),
-      (host) => host && { ...host, stat: async (path) => (path === dataDir ? undefined : host.stat(path)) },
-    ),
-  ];
+  return override(tokens.storage, () => async () => storage);
 }
 
-/** Unlike `Object.assign`, keeps getters, so that `config` follows a reload. */
-const copyFields = (target: object, agent: AgentHandle): AgentHandle =>
-  Object.defineProperties(target, Object.getOwnPropertyDescriptors(agent)) as AgentHandle;
+const isLeader = (member: ClusterMember): boolean => agentInternalsOf(member).cluster.isLeader();
 
 /** A partitioned leader still reports itself as leader for a while, so a write must confirm it. */
 async function leaderOf({ clock, running }: ClusterContext): Promise<ClusterMember> {
@@ -247,12 +245,12 @@ async function leaderOf({ clock, running }: ClusterContext): Promise<ClusterMemb
   let proven: ClusterMember | undefined;
   const probe = async (member: ClusterMember): Promise<void> => {
     pending.add(member);
-    const [{ status }] = await Promise.allSettled([member.store.write({ kind: "barrier" })]);
-    if (status === "fulfilled" && member.cluster.isLeader()) proven = member;
+    const [{ status }] = await Promise.allSettled([agentInternalsOf(member).store.write({ kind: "barrier" })]);
+    if (status === "fulfilled" && isLeader(member)) proven = member;
     pending.delete(member);
   };
   while (running.size > 0 && clock.monotonic() < deadline) {
-    for (const member of running) if (member.cluster.isLeader() && !pending.has(member)) void probe(member);
+    for (const member of running) if (isLeader(member) && !pending.has(member)) void probe(member);
     await new Promise<void>((resolve) => void clock.after(leaderLookInterval, resolve));
     if (proven !== undefined) return proven;
   }

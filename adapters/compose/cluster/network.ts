@@ -7,7 +7,7 @@ import type { Millis } from "../../../core/types/ids.ts";
 import type { Machine } from "../../memory-network/machine.ts";
 import { Network } from "../../memory-network/network.ts";
 import { createRandom, seedOf } from "../../shared/crypto/random.ts";
-import { type Override, override, tokens } from "../tokens.ts";
+import { type Override, override, tokens } from "../internals/tokens.ts";
 
 /** These ports of a member's address exist only in memory. */
 export const memoryNetworkPortNumbers = { server: 8300, serf_lan: 8301 } as const;

@@ -58,25 +58,34 @@ function plainHead({ at, zone, level, module, message }: LogRecord): string {
   const last = lastHead;
   if (last?.at === at && last.zone === zone && last.level === level && last.module === module && last.message === message)
     return last.text;
-  const source = module === "" ? [] : [`${module}:`];
-  const text = [formatLocalTimestamp(at, zone), paddedLevels[level], ...source, oneLine(message)].join(" ");
+  const text = [formatLocalTimestamp(at, zone), paddedLevels[level], plainMessage({ module, message })].join(" ");
   lastHead = { at, zone, level, module, message, text };
   return text;
+}
+
+/** The message on one line, with its source in front. */
+export function plainMessage({ module, message }: Pick<LogRecord, "module" | "message">): string {
+  return module === "" ? oneLine(message) : `${module}: ${oneLine(message)}`;
 }
 
 /**
  * Writes the same as a JSON object: `@level`, `@message`, `@module`, `@timestamp`, then the fields.
  */
 export function jsonLine(record: LogRecord): string {
-  const fields: Record<string, unknown> = {};
-  for (const [key, value] of Object.entries(record.fields ?? {})) fields[key] = jsonValue(value);
   return JSON.stringify({
     "@level": record.level,
     "@message": record.message,
     ...(record.module === "" ? {} : { "@module": record.module }),
     "@timestamp": formatLocalTimestamp(record.at, record.zone, ":").replace(/(?<=\.\d{3})/, "000"),
-    ...fields,
+    ...jsonFields(record),
   });
+}
+
+/** Returns a copy of the fields in which errors and bigints are strings. */
+export function jsonFields(record: LogRecord): Record<string, unknown> {
+  const fields: Record<string, unknown> = {};
+  for (const [key, value] of Object.entries(record.fields ?? {})) fields[key] = jsonValue(value);
+  return fields;
 }
 
 /**

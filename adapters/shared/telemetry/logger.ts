@@ -12,6 +12,8 @@ export interface RootLogger extends Logger {
   openGate(): void;
   setLevel(level: LogLevel): void;
   setJson(json: boolean): void;
+  /** Replaces the main destination with one that takes unformatted records, and must not throw. */
+  redirect(sink: (record: LogRecord) => void): void;
   /** The message as a line in the format of the main destination, without logging it. */
   line(level: LogLevel, module: string, message: string, fields?: LogRecord["fields"]): string;
   /**
@@ -46,6 +48,9 @@ export function createLogger(options: LoggerOptions): RootLogger {
     setJson: (json) => {
       hub.main.json = json;
     },
+    redirect: (sink) => {
+      hub.main.recordSink = sink;
+    },
     line: (level, module, message, fields) => hub.line(level, module, message, fields),
     addSink: (sink, sinkOptions) => hub.add(sink, sinkOptions),
   };
@@ -56,6 +61,8 @@ export function createLogger(options: LoggerOptions): RootLogger {
 /** One destination, with its level and format. */
 class Output {
   readonly sink: LogSink;
+  /** If set, it receives the records, and `sink` receives nothing. */
+  recordSink: ((record: LogRecord) => void) | undefined = undefined;
   level: LogLevel;
   rank: number;
   json: boolean;
@@ -99,6 +106,10 @@ class LogHub {
     let json: string | undefined;
     for (const output of this.#outputs) {
       if (rank < output.rank) continue;
+      if (output.recordSink !== undefined) {
+        output.recordSink(record);
+        continue;
+      }
       if (output.json) json ??= jsonLine(record);
       else plain ??= plainLine(record);
       this.#send(output, (output.json ? json : plain) as string);

@@ -1,7 +1,6 @@
-/** `proconsul/rendezvous`: the rendezvous server as a fetch handler. It needs only web APIs. */
+/** The parts of the rendezvous server that `consul rendezvous` uses. */
 
 export { callRendezvous, type RendezvousCall } from "./client.ts";
 export { fileStorage } from "./file-storage.ts";
 export { createRendezvous, type Rendezvous, type RendezvousOptions } from "./rendezvous.ts";
-export { durableObjectStorage, memoryStorage, type RendezvousStorage } from "./storage.ts";
 export type { TokenInfo } from "./tokens.ts";

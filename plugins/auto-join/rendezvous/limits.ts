@@ -7,8 +7,25 @@ import { RateLimit } from "../../../core/limits/rate-limit.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { httpException } from "./request.ts";
 
-export const defaultLimits = {
-  /** In milliseconds. Agents renew after a third of it. */
+/** The limits of a rendezvous server. */
+export interface RendezvousLimits {
+  /** How long a lease lasts, in milliseconds. Agents renew after a third of it. Default: 90,000. */
+  readonly leaseTime: number;
+  /** The sustained rate of requests from one client address. Default: 50. */
+  readonly requestsPerSecond: number;
+  /** How many requests one client address may send at once. Default: 500. */
+  readonly requestBurst: number;
+  /** The number of tokens. Default: 10,000. */
+  readonly tokensMax: number;
+  /** The number of leases in all infrastructures. Default: 10,000. */
+  readonly leasesMax: number;
+  /** The number of leases in one infrastructure. Default: 1,000. */
+  readonly leasesPerInfrastructureMax: number;
+  /** The number of writes that may wait for the storage. Default: 256. */
+  readonly waitingWritesMax: number;
+}
+
+export const defaultLimits: RendezvousLimits = {
   leaseTime: 90_000,
   requestsPerSecond: 50,
   requestBurst: 500,
@@ -18,12 +35,10 @@ export const defaultLimits = {
   waitingWritesMax: 256,
 };
 
-export type Limits = Readonly<typeof defaultLimits>;
-
 const clientsMax = 10_000;
 
 /** Returns a function that counts a client's request, and throws 429 beyond the rate. */
-export function rateLimiter(limits: Limits, monotonic: () => Millis): (from: string) => void {
+export function rateLimiter(limits: RendezvousLimits, monotonic: () => Millis): (from: string) => void {
   const clients = new LruCache<string, RateLimit>(clientsMax);
   return (from) => {
     const elapsed = monotonic();
@@ -49,7 +64,7 @@ type Serially = <Result>(change: () => Promise<Result>, kind?: "revocation") => 
 const revocationSlots = 16;
 
 /** Returns a function that runs one change at a time, and throws 503 if too many wait. */
-export function writeQueue({ waitingWritesMax }: Limits): Serially {
+export function writeQueue({ waitingWritesMax }: RendezvousLimits): Serially {
   let last: Promise<unknown> = Promise.resolve();
   let waiting = 0;
   return (change, kind) => {

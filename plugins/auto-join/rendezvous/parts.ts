@@ -1,7 +1,7 @@
 import type { Hono } from "hono";
 import type { EpochMillis, Millis } from "../../../core/types/ids.ts";
 import type { StringMap } from "../../../core/types/json.ts";
-import type { Limits, writeQueue } from "./limits.ts";
+import type { RendezvousLimits, writeQueue } from "./limits.ts";
 import type { RendezvousStorage } from "./storage.ts";
 
 /**
@@ -13,7 +13,7 @@ export type App = Hono<{ Bindings: { readonly from: string } }>;
 /** The parts that all routes share. */
 export interface RouteDependencies {
   readonly storage: RendezvousStorage;
-  readonly limits: Limits;
+  readonly limits: RendezvousLimits;
   /** Wall time, for what outlasts the process. */
   readonly now: () => EpochMillis;
   /** Measures leases and rates. It never goes back. */

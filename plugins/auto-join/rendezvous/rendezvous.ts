@@ -7,7 +7,8 @@
  *
  * An answer is sent only when its change is durable. No secret is stored or logged.
  *
- *   extension.ts                           the exports of `proconsul/rendezvous`
+ *   mod.ts                                 the exports of `proconsul/rendezvous`
+ *   extension.ts                           the exports for `consul rendezvous`
  *   parts.ts, request.ts, secrets.ts       shared by the routes
  *   limits.ts                              the bounds, the rate, and the queue of writes
  *   table.ts, storage.ts, file-storage.ts  records in memory, and where they last
@@ -19,7 +20,7 @@ import { HTTPException } from "hono/http-exception";
 import { AgentError, messageOf } from "../../../core/errors/errors.ts";
 import { joinCodeRoutes } from "./join-codes.ts";
 import { Leases, leaseRoutes } from "./leases.ts";
-import { defaultLimits, type Limits, rateLimiter, writeQueue } from "./limits.ts";
+import { defaultLimits, type RendezvousLimits, rateLimiter, writeQueue } from "./limits.ts";
 import type { App, RouteDependencies } from "./parts.ts";
 import { bearerOf, httpException } from "./request.ts";
 import { hashOf, isStrongSecret, matchesHash } from "./secrets.ts";
@@ -37,17 +38,13 @@ export interface RendezvousOptions {
    */
   readonly adminToken?: string | undefined;
   /** Receives audit events, which contain no secrets. Default: logs one line of JSON for each. */
-  readonly audit?: RouteDependencies["audit"];
-  /**
-   * Overrides individual limits. By default, a lease lasts 90,000 ms, a client may send 50 requests
-   * per second with bursts of 500, and 256 writes may be queued. The server keeps at most 10,000
-   * tokens and 10,000 leases, and 1,000 leases for each infrastructure.
-   */
-  readonly limits?: Partial<Limits>;
+  readonly audit?: (event: string, fields: Readonly<Record<string, string>>) => void;
+  /** Overrides individual limits. The others keep their defaults. */
+  readonly limits?: Partial<RendezvousLimits>;
   /** Returns the wall-clock time in milliseconds since 1970. Default: `Date.now`. */
-  readonly now?: RouteDependencies["now"];
+  readonly now?: () => number;
   /** Returns a monotonic time in milliseconds. Default: `performance.now`. */
-  readonly monotonic?: RouteDependencies["monotonic"];
+  readonly monotonic?: () => number;
 }
 
 /** A rendezvous server. Pass its `fetch` to any HTTP server. */

@@ -23,15 +23,13 @@ export function memoryStorage(): RendezvousStorage {
   };
 }
 
-interface ObjectStorage extends Omit<RendezvousStorage, "list"> {
-  list<Value>(options: { prefix: string }): Promise<Map<string, Value>>;
-}
-
 /**
  * Creates a rendezvous storage on `state.storage` of a Durable Object. The platform delays
  * responses until the writes before them are durable.
  */
-export function durableObjectStorage(storage: ObjectStorage): RendezvousStorage {
+export function durableObjectStorage(
+  storage: Omit<RendezvousStorage, "list"> & { list<Value>(options: { prefix: string }): Promise<Map<string, Value>> },
+): RendezvousStorage {
   return {
     list: (prefix) => storage.list<string>({ prefix }),
     put: (key, value) => storage.put(key, value),

@@ -15,10 +15,20 @@ export interface TokenInfo {
   /** A note from the token's creator: one line of at most 200 characters. */
   readonly description: string;
   /** Milliseconds since 1970, by the rendezvous server's clock. */
-  readonly createdAt: EpochMillis;
+  readonly createTime: number;
 }
 
-type TokenTable = Table<TokenInfo & { readonly hash: string }>;
+/** A token as it is stored. */
+interface TokenRow extends Omit<TokenInfo, "createTime"> {
+  readonly createdAt: EpochMillis;
+  readonly hash: string;
+}
+
+type TokenTable = Table<TokenRow>;
+
+function describeToken({ id, infrastructure, description, createdAt }: TokenRow): TokenInfo {
+  return { id, infrastructure, description, createTime: createdAt };
+}
 
 const idBytes = 8;
 const secretBytes = 24;
@@ -37,10 +47,11 @@ export class Tokens {
     const { limits, now } = this.#parts;
     if (this.#table.rows.size >= limits.tokensMax)
       throw httpException(409, `There are ${limits.tokensMax} tokens. Revoke some first.`);
-    const view = { id: randomHex(idBytes), ...wanted, createdAt: now() };
-    const token = `${view.id}.${randomHex(secretBytes)}`;
-    await this.#table.put(view.id, { ...view, hash: await hashOf(token) });
-    return { ...view, token };
+    const id = randomHex(idBytes);
+    const token = `${id}.${randomHex(secretBytes)}`;
+    const row = { id, ...wanted, createdAt: now(), hash: await hashOf(token) };
+    await this.#table.put(id, row);
+    return { ...describeToken(row), token };
   }
 
   /** Call it within `serially`. */
@@ -55,7 +66,7 @@ export class Tokens {
 
   /** The oldest first. */
   list(): readonly TokenInfo[] {
-    return [...this.#table.rows.values()].map(({ hash: _hash, ...view }) => view).sort((a, b) => a.createdAt - b.createdAt);
+    return [...this.#table.rows.values()].map(describeToken).sort((a, b) => a.createTime - b.createTime);
   }
 
   /** Resolves with the token's ID. The refusal does not reveal which infrastructures exist. */

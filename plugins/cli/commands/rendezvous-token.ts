@@ -42,8 +42,8 @@ const list = defineCommand({
   },
 });
 
-function rowOf({ id, infrastructure, createdAt, description }: TokenInfo): readonly string[] {
-  return [id, infrastructure, new Date(createdAt).toISOString(), description];
+function rowOf({ id, infrastructure, createTime, description }: TokenInfo): readonly string[] {
+  return [id, infrastructure, new Date(createTime).toISOString(), description];
 }
 
 const revoke = defineCommand({

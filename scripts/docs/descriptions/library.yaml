@@ -11,8 +11,7 @@ For applications:
   proconsul/features: The optional features that run on every runtime, to choose from at the edge.
   proconsul/rendezvous: The rendezvous server as a fetch handler, which needs only web APIs. On Node, Bun
     and Deno it can also store its data in a directory.
-  proconsul/storage: The interfaces for keeping an embedded agent's data in your own database.
-  proconsul/storage/testing: The contract tests of storage adapters, for any test runner.
+  proconsul/testing: The contract tests of your own key-value store, for any test runner.
 
 For plugins:
   proconsul/cli: Runs the command `consul` with your own plugins, for a custom executable.

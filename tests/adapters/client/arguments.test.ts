@@ -119,10 +119,10 @@ describe("the arguments of an embedded agent", () => {
   });
 
   it("an embedded agent rejects arguments of a wrong type", async () => {
-    for (const options of ["dc1", { config: [] }, { dataDir: "" }, { log: console }, { overrides: [work] }])
+    for (const options of ["dc1", { config: [] }, { dataDir: "" }, { logger: "stdout" }, { overrides: [work] }])
       await assert.rejects(untyped(createAgent, options), { code: "config-invalid" });
     await using agent = await createAgent({ listen: "none" });
-    const { setMaintenance } = agent.on(agent.config.nodeName);
+    const { setMaintenance } = agent.node(agent.config.nodeName);
     await assert.rejects(untyped(setMaintenance, true, { serviceId: undefined }), /serviceId/);
     for (const call of [setMaintenance, agent.history, agent.fetch, agent.local.deregisterService])
       await assert.rejects(untyped(call, { id: "a" }), { code: "bad-request" });

@@ -2,7 +2,7 @@
 import { after, before } from "node:test";
 import { runInNewContext } from "node:vm";
 import { createClient } from "../../../adapters/client/client.ts";
-import type { AgentHandle } from "../../../adapters/compose/embed.ts";
+import type { AgentHandle } from "../../support/embedded.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { waitLimit } from "../../support/wait-limit.ts";

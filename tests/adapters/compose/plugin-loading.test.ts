@@ -339,7 +339,7 @@ describe("a faulty plugin", () => {
     await using folder = folderWith(files);
     const log: string[] = [];
     const config = { plugins: Object.keys(files).map(folder.at), service: { name: "web" } };
-    await using agent = await createAgent({ listen: "none", config, log: (line) => log.push(line) });
+    await using agent = await createAgent({ listen: "none", config, logger: (line) => log.push(line) });
     assert.equal((await agent.fetch("/v1/agent/service/web")).status, 200);
     assert.equal((await agent.fetch("/v1/half")).status, 404);
     await agent.stop();
@@ -364,17 +364,17 @@ describe("a faulty plugin", () => {
   it("a module that cannot be imported is listed as failed, and stops the agent's start if it is required", async () => {
     await using folder = folderWith({ "a.mjs": 'throw new Error("early")' });
     const file = folder.at("a.mjs");
-    await using agent = await createAgent({ listen: "none", config: { plugins: [file] }, log() {} });
+    await using agent = await createAgent({ listen: "none", config: { plugins: [file] }, logger() {} });
     const { state, lastError } = agent.plugins().find(({ source }) => source === file)!;
     assert.deepEqual([state, lastError?.message], ["failed", "could not be loaded: early"]);
 
-    const required = createAgent({ listen: "none", config: { plugins: { [file]: { required: true } } }, log() {} });
+    const required = createAgent({ listen: "none", config: { plugins: { [file]: { required: true } } }, logger() {} });
     await assert.rejects(required, /The required plugin ".*a.mjs" could not be loaded: early/);
   });
 
   it("a module that declares itself required stops the agent's start if its export is malformed", async () => {
     await using folder = folderWith({ "a.mjs": 'export default { name: "a", required: true, setUp() {} }' });
-    const starting = createAgent({ listen: "none", config: { plugins: [folder.at("a.mjs")] }, log() {} });
+    const starting = createAgent({ listen: "none", config: { plugins: [folder.at("a.mjs")] }, logger() {} });
     await assert.rejects(starting, /The required plugin .* has no "setUp". Its keys are .*setup/);
   });
 });

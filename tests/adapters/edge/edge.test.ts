@@ -10,7 +10,7 @@ const withUi = { plugins: [uiPlugin] };
 
 function objectWith(variables: ConsulVariables = {}, options: ConsulOptions = {}, storage = new FakeStorage()) {
   const state = { storage, blockConcurrencyWhile: <Result>(act: () => Promise<Result>) => act() };
-  const object = new Consul(state, { CONSUL_HTTP_TOKEN: token, ...variables }, { idleTime: 50, ...options });
+  const object = new Consul(state, { CONSUL_HTTP_TOKEN: token, ...variables }, { idleTimeout: 50, ...options });
   const send = async (path: string, init: RequestInit = {}) => {
     const response = await object.fetch(new Request(`http://consul${path}`, { headers: { "X-Consul-Token": token }, ...init }));
     return { status: response.status, text: await response.text() };
@@ -109,9 +109,9 @@ describe("the Durable Object", () => {
   });
 
   it("the Durable Object refuses an invalid option", () => {
-    assert.throws(() => objectWith({}, { idleTime: "soon" }), {
+    assert.throws(() => objectWith({}, { idleTimeout: "soon" }), {
       code: "config-invalid",
-      message: /Consul.*idleTime|idleTime.*Consul/,
+      message: /Consul.*idleTimeout|idleTimeout.*Consul/,
     });
   });
 

@@ -1,4 +1,5 @@
 import type { AgentHandle } from "../../../adapters/compose/embed.ts";
+import { agentInternalsKey } from "../../../adapters/compose/internals/internals.ts";
 import { OnDemandAgent } from "../../../adapters/edge/on-demand-agent.ts";
 import { SqlAlarms } from "../../../adapters/edge/sql-alarms.ts";
 import type { Alarms } from "../../../core/ports/alarms.ts";
@@ -6,7 +7,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 import { FakeStorage } from "./fake-storage.ts";
 
-const idleTime = 30_000;
+const idleTimeout = 30_000;
 const maxQueryTime = 600_000;
 
 /** `storedDue` is the deadline of the alarm "a" that an earlier object has left, from now. */
@@ -28,7 +29,7 @@ function objectWith(storedDue?: number) {
     alarms.get("a");
     await agent.onStart();
     const handle = {
-      config: { maxQueryTime },
+      [agentInternalsKey]: () => ({ config: { maxQueryTime } }),
       ready: async () => void events.push("ready"),
       fetch() {
         events.push("fetch");
@@ -41,7 +42,7 @@ function objectWith(storedDue?: number) {
     };
     return handle as unknown as AgentHandle;
   };
-  const object = new OnDemandAgent({ clock, storage, idleTime, start });
+  const object = new OnDemandAgent({ clock, storage, idleTimeout, start });
   return {
     clock,
     storage,
@@ -77,12 +78,12 @@ async function errorsOf(act: () => Promise<void>): Promise<unknown[]> {
 }
 
 describe("OnDemandAgent", () => {
-  it("OnDemandAgent starts one agent for all requests, and stops it when the last is idleTime ago", async () => {
+  it("OnDemandAgent starts one agent for all requests, and stops it when the last is idleTimeout ago", async () => {
     const { clock, events, request, assertStopsAfter, alarmTimes } = objectWith();
     await Promise.all([request(), request()]);
-    await clock.advance(idleTime - 1);
+    await clock.advance(idleTimeout - 1);
     await request();
-    await assertStopsAfter(idleTime);
+    await assertStopsAfter(idleTimeout);
     assert.deepEqual([events, alarmTimes()], [["start", "fetch", "fetch", "fetch", "stop"], []]);
   });
 
@@ -90,7 +91,7 @@ describe("OnDemandAgent", () => {
     const { clock, events, agent, request } = objectWith();
     agent.onStop = () => new Promise((resolve) => clock.after(1000, resolve));
     await request();
-    await clock.advance(idleTime);
+    await clock.advance(idleTimeout);
     void request();
     await clock.advance(999);
     assert.deepEqual(events, ["start", "fetch", "stop"]);
@@ -103,7 +104,7 @@ describe("OnDemandAgent", () => {
     agent.onStart = () => Promise.reject(new Error("broken"));
     const errors = await errorsOf(async () => {
       await assert.rejects(request(), /broken/);
-      await clock.advance(idleTime);
+      await clock.advance(idleTimeout);
     });
     assert.deepEqual([errors, storedDue()], [["The agent failed: broken"], 3_600_000]);
     agent.onStart = async () => {};
@@ -154,7 +155,7 @@ describe("OnDemandAgent", () => {
     const response = new Response("ok", { headers: { "content-length": "2" } });
     agent.respond = async () => response;
     assert.equal(await request(), response);
-    await assertStopsAfter(idleTime);
+    await assertStopsAfter(idleTimeout);
   });
 
   it("OnDemandAgent stays awake for a stream until it ends", async () => {
@@ -162,18 +163,18 @@ describe("OnDemandAgent", () => {
     const { readable, writable } = new TransformStream();
     agent.respond = async () => new Response(readable, { status: 201 });
     const response = await request();
-    await clock.advance(2 * idleTime);
+    await clock.advance(2 * idleTimeout);
     await writable.close();
     assert.deepEqual([response.status, await response.text()], [201, ""]);
     await settle();
-    await assertStopsAfter(idleTime);
+    await assertStopsAfter(idleTimeout);
   });
 
   it("OnDemandAgent stays awake for an endless stream only for max_query_time", async () => {
     const { agent, request, assertStopsAfter } = objectWith();
     agent.respond = async () => new Response(new ReadableStream());
     await request();
-    await assertStopsAfter(maxQueryTime + idleTime);
+    await assertStopsAfter(maxQueryTime + idleTimeout);
   });
 
   it("OnDemandAgent stays awake until each check has ended, however often one says so", async () => {
@@ -183,9 +184,9 @@ describe("OnDemandAgent", () => {
     const endSecond = agent.alarms.keepAwake();
     endFirst();
     endFirst();
-    await clock.advance(2 * idleTime);
+    await clock.advance(2 * idleTimeout);
     endSecond();
-    await assertStopsAfter(idleTime);
+    await assertStopsAfter(idleTimeout);
   });
 
   it("OnDemandAgent moves the platform's alarm only if it would be more than 10 s late", async () => {
@@ -203,7 +204,7 @@ describe("OnDemandAgent", () => {
     setDue(42_000);
     setDue(45_000, 0);
     assert.equal(storedDue(), 42_000);
-    await clock.advance(idleTime);
+    await clock.advance(idleTimeout);
     assert.deepEqual([storedDue(), alarmTimes()], [45_000, [50_000, 45_000]]);
   });
 
@@ -211,7 +212,7 @@ describe("OnDemandAgent", () => {
     const { clock, request, setDue, alarmTimes } = objectWith();
     await request();
     setDue(50_000);
-    await clock.advance(idleTime);
+    await clock.advance(idleTimeout);
     assert.deepEqual(alarmTimes(), [50_000]);
   });
 
@@ -219,7 +220,7 @@ describe("OnDemandAgent", () => {
     const { clock, agent, request, setDue, alarmTimes } = objectWith(31_000);
     agent.onStop = async () => setDue(90_000, 0);
     await request();
-    await clock.advance(idleTime);
+    await clock.advance(idleTimeout);
     assert.equal(alarmTimes().at(-1), 31_000);
   });
 
@@ -228,7 +229,7 @@ describe("OnDemandAgent", () => {
     await request();
     setDue(50_000, 0);
     storage.isFull = true;
-    assert.deepEqual(await errorsOf(() => assertStopsAfter(idleTime)), ["The agent failed: SQLITE_FULL"]);
+    assert.deepEqual(await errorsOf(() => assertStopsAfter(idleTimeout)), ["The agent failed: SQLITE_FULL"]);
   });
 
   it("an early alarm starts no agent, and is set again for the exact deadline", async () => {

@@ -190,7 +190,11 @@ describe("the life cycle of a plugin", () => {
         addMiddleware({ handler: (_, next) => next() });
         return { start: () => proceed.promise.then(fail) };
       },
-      { config: required, overrides: skipDelays(5000), log: (line) => line.includes("shutdown complete") && shutDown.resolve() },
+      {
+        config: required,
+        overrides: skipDelays(5000),
+        logger: (line) => line.includes("shutdown complete") && shutDown.resolve(),
+      },
     );
     assert.equal((await agent.fetch("/v1/status/leader")).status, 503);
     proceed.resolve();
@@ -224,7 +228,7 @@ describe("the background work of a plugin", () => {
     await using agent = await agentWith(
       ({ on }) =>
         on("userEvent", ({ name, payload }) => Promise.reject(new Error(`${name} ${new TextDecoder().decode(payload)}`))),
-      { log: (line) => log.push(line) },
+      { logger: (line) => log.push(line) },
     );
     for (let count = 1; count <= 20; count++) await agent.fetch("/v1/event/fire/deploy", { method: "PUT", body: `${count}` });
     const { lastError } = await waitForStatus(agent, ({ errorCount }) => errorCount === 20);
@@ -250,7 +254,7 @@ describe("the background work of a plugin", () => {
     await using agent = await agentWith(
       ({ logger, on }) => on("configReloaded", () => logger.warn("Oh", new Error("no") as never)),
       {
-        log: (line) => log.push(line),
+        logger: (line) => log.push(line),
       },
     );
     await agent.fetch("/v1/agent/reload", { method: "PUT" });
@@ -266,7 +270,7 @@ describe("the background work of a plugin", () => {
         logger.info("Odd", { nested: { flags: 1n }, circular });
         throw new Error("broken");
       },
-      { log: (line) => log.push(line) },
+      { logger: (line) => log.push(line) },
     );
     assert.match(log.join("\n"), /Odd: nested=.*"flags":"1".* circular=.*cannot be shown/);
     assert.match(log.join("\n"), /failed in setup: plugin=subject error=broken at=.*faultySetup/);

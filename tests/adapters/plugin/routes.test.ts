@@ -1,9 +1,9 @@
 /** The routes and the middleware of plugins, and the permissions with which they act. */
 import { Hono } from "hono";
 import { timeout } from "hono/timeout";
-import type { AgentHandle } from "../../../adapters/compose/embed.ts";
 import type { Client, PluginMiddleware, PluginRoute, RouteContext } from "../../../adapters/plugin/mod.ts";
 import { aclConfig, hcl, managementSecret, tokenWith } from "../../support/acl.ts";
+import type { AgentHandle } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { agentWith, deferred, statusOf, whenAborted } from "../../support/plugins.ts";
 import { settle } from "../../support/virtual-clock.ts";

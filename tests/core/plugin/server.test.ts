@@ -5,7 +5,7 @@ import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const start = (setup: InternalPlugin["setup"], log: string[] = []) =>
-  createAgent({ listen: "none", plugins: [{ kind: "internal", name: "faulty", setup }], log: (line) => log.push(line) });
+  createAgent({ listen: "none", plugins: [{ kind: "internal", name: "faulty", setup }], logger: (line) => log.push(line) });
 
 describe("a server with a faulty plugin", () => {
   it("a server leads, reloads and stops although a plugin's leader routine throws", async () => {

@@ -7,7 +7,7 @@ import type { Address, HttpClient, Logger } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { utf8 } from "../../../core/values/bytes.ts";
 import { provider } from "../../../plugins/auto-join/providers/atlas.ts";
-import { createRendezvous, memoryStorage } from "../../../plugins/auto-join/rendezvous/extension.ts";
+import { createRendezvous, memoryStorage } from "../../../plugins/auto-join/rendezvous/mod.ts";
 import { openJoinAddressSource } from "../../../plugins/auto-join/source.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { FakeHost } from "../../support/fake-host.ts";

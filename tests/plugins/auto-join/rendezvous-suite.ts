@@ -104,7 +104,7 @@ const cases: Record<string, (visitor: Visitor, subject: Subject) => Promise<void
       assert.equal((await visitor.send("DELETE", `/v1/admin/tokens/${id}`, wrong)).status, 401);
     }
     assert.deepEqual((await visitor.admin("GET")).tokens, [
-      { id, infrastructure: "me/a", description: "", createdAt: visitor.now },
+      { id, infrastructure: "me/a", description: "", createTime: visitor.now },
     ]);
   },
 

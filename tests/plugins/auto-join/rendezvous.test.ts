@@ -11,7 +11,7 @@ import {
   memoryStorage,
   type Rendezvous,
   type RendezvousStorage,
-} from "../../../plugins/auto-join/rendezvous/extension.ts";
+} from "../../../plugins/auto-join/rendezvous/mod.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { rendezvousSuite, type Subject, suiteOptions } from "./rendezvous-suite.ts";
 

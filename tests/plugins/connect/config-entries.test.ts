@@ -1,5 +1,4 @@
 import { after, before } from "node:test";
-import type { ClusterHandle, ClusterMember } from "../../../adapters/compose/cluster/cluster.ts";
 import { Catalog } from "../../../core/catalog/catalog.ts";
 import type { Command } from "../../../core/catalog/model/commands.ts";
 import type { QueryOf } from "../../../core/catalog/model/queries.ts";
@@ -8,6 +7,7 @@ import { entryKinds } from "../../../core/connect/entry-schema.ts";
 import { configEntryLeaderRoutine } from "../../../plugins/connect/config-entries.ts";
 import { Fixture } from "../../core/agent/acl/fixture.ts";
 import { sampleEntries } from "../../support/config-entries.ts";
+import type { ClusterHandle, ClusterMember } from "../../support/embedded.ts";
 import { createAgent, createCluster } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { RaisedWarnings } from "../../support/raised-warnings.ts";

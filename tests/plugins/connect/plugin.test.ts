@@ -1,5 +1,6 @@
 /** The permissions of the plugin's RPC methods, and an agent without the plugin. */
 import { createEmbeddedAgent } from "../../../adapters/compose/embed.ts";
+import { agentInternalsOf } from "../../../adapters/compose/internals/internals.ts";
 import { createRuntime } from "../../../adapters/node/runtime.ts";
 import { rpcMethods } from "../../../core/plugin/server.ts";
 import type { Address } from "../../../core/ports/net.ts";
@@ -53,7 +54,10 @@ describe("an agent without the connect plugin", () => {
 
   it("an agent without the connect plugin still merges service-defaults into its proxy services", async () => {
     await using agent = await start({ enable_central_service_config: true });
-    await agent.store.write({ kind: "configEntryPut", entry: { Kind: "service-defaults", Name: "web", Protocol: "http" } });
+    await agentInternalsOf(agent).store.write({
+      kind: "configEntryPut",
+      entry: { Kind: "service-defaults", Name: "web", Protocol: "http" },
+    });
     const body = JSON.stringify({ Kind: "connect-proxy", Name: "proxy", Port: 1, Proxy: { DestinationServiceName: "web" } });
     assert.equal((await agent.fetch("/v1/agent/service/register", { method: "PUT", body })).status, 200);
     await waitFor(

@@ -7,7 +7,7 @@ import { waitFor } from "../../support/wait-limit.ts";
 describe("an agent's plugins", () => {
   it("an agent ignores a `consul exec` event by default and logs that remote exec is disabled", async () => {
     const lines: string[] = [];
-    await using agent = await createAgent({ config: { log_level: "info" }, log: (line) => void lines.push(line) });
+    await using agent = await createAgent({ config: { log_level: "info" }, logger: (line) => void lines.push(line) });
     await agent.fetch("/v1/event/fire/_rexec", { method: "PUT", body: "{}" });
     await waitFor(
       async () => lines.join("\n"),

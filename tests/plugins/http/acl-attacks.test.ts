@@ -4,8 +4,8 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../../adapters/compose/embed.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
+import type { AgentHandle } from "../../support/embedded.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 

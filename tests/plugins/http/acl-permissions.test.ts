@@ -1,10 +1,10 @@
 /** Runs each row of tests/cases/acl/permissions.txt with every token, at a server. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../../adapters/compose/embed.ts";
-import { override, tokens } from "../../../adapters/compose/tokens.ts";
+import { override, tokens } from "../../../adapters/compose/internals/tokens.ts";
 import type { HttpServeOptions } from "../../../core/ports/http.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { utf8 } from "../../../core/values/bytes.ts";
+import type { AgentHandle } from "../../support/embedded.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { readRows, type Send, Subject, sendWith, tableConfig } from "../../support/permission-table.ts";

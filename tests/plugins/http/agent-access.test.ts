@@ -3,12 +3,12 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../../adapters/compose/embed.ts";
 import type { InternalPlugin } from "../../../core/plugin/plugin.ts";
 import type { ApiContext } from "../../../plugins/http/context.ts";
 import { httpRoutes } from "../../../plugins/http/extension.ts";
 import { apiRoutes } from "../../../plugins/http/routes/all.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../support/acl.ts";
+import type { AgentHandle } from "../../support/embedded.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { joinCodesAt } from "../../support/join-codes.ts";
@@ -56,7 +56,7 @@ describe("an agent that denies by default", () => {
     const acl = { ...aclConfig.acl, tokens: { ...aclConfig.acl.tokens, agent_recovery: recovery } };
     const watches = [{ type: "key", key: "a", token: canary, args: ["true"] }];
     const config = { acl, watches, node_name: "n1", log_level: "trace" };
-    agent = await createAgent({ config, plugins: [plugin], log: (line) => lines.push(line) });
+    agent = await createAgent({ config, plugins: [plugin], logger: (line) => lines.push(line) });
   });
   after(() => agent.stop());
 
@@ -171,8 +171,8 @@ describe("an agent that denies by default", () => {
     await assert.rejects(async () => agent.api.snapshots?.save({ stale: true }), denied);
     await assert.rejects(joinCodesAt(agent).create(), /403 Permission denied/);
     await assert.rejects(joinCodesAt(agent, recovery).list(), /ACL not found/);
-    await assert.rejects(agent.on("n1").setMaintenance(false), denied);
-    await agent.on("n1", { token: managementSecret }).setMaintenance(false);
+    await assert.rejects(agent.node("n1").setMaintenance(false), denied);
+    await agent.node("n1", { token: managementSecret }).setMaintenance(false);
   });
 
   it("the config_file_service_registration token syncs only configured services and is persisted", async () => {

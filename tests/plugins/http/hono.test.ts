@@ -8,10 +8,10 @@ import { every } from "hono/combine";
 import { compress } from "hono/compress";
 import { cors } from "hono/cors";
 import { streamText } from "hono/streaming";
-import type { AgentHandle } from "../../../adapters/compose/embed.ts";
 import type { Plugin } from "../../../adapters/plugin/mod.ts";
 import { httpRoutes, internalsOf } from "../../../adapters/plugin/unstable.ts";
 import { aclConfig, managementSecret } from "../../support/acl.ts";
+import type { AgentHandle } from "../../support/embedded.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
@@ -66,7 +66,7 @@ describe("Hono in a plugin", () => {
     agent = await createAgent({
       config: { ...aclConfig, http_config: { response_headers: { "X-Site": "東京" } } },
       plugins: [plugin],
-      log() {},
+      logger() {},
     });
   });
   after(() => agent.stop());

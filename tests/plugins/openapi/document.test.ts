@@ -1,6 +1,5 @@
 /** The OpenAPI document is valid, and describes exactly the routes of the agent that serves it. */
 import { Validator } from "@seriousme/openapi-schema-validator";
-import { override, tokens } from "../../../adapters/node/embed.ts";
 import type { InternalPlugin } from "../../../core/plugin/mod.ts";
 import { httpRoutes, type Route, routeTableExtensionPoint } from "../../../plugins/http/route.ts";
 import { operationGroups } from "../../../plugins/openapi/document.ts";
@@ -116,8 +115,7 @@ function decisive(lines: readonly string[]): readonly string[] {
 
 describe("the document of an agent with other plugins", () => {
   it("the OpenAPI document omits the routes and schemas of removed plugins", async () => {
-    const overrides = ["prepared-queries", "repair"].map((name) => override(tokens.plugin(name), () => undefined));
-    const smaller = await servedDocument({ overrides });
+    const smaller = await servedDocument({ without: ["prepared-queries", "repair"] });
     await assertValid(smaller);
     const kept = Object.keys(document.paths).filter((path) => !/^\/v1\/(?:query|agent\/on\/)/.test(path));
     assert.deepEqual(Object.keys(smaller.paths), kept);

@@ -1,9 +1,9 @@
 /** Repairs between embedded agents, through HTTP and through the handle of `createAgent`. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../../adapters/compose/embed.ts";
 import type { RepairApi } from "../../../core/api/repair.ts";
 import { repairApi } from "../../../core/plugin/plugin.ts";
 import type { JsonObject } from "../../../core/types/json.ts";
+import type { AgentHandle } from "../../support/embedded.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { waitFor } from "../../support/wait-limit.ts";
@@ -38,20 +38,20 @@ describe("remote repairs", () => {
     for (const agent of agents) await agent.stop();
   });
 
-  it("agent.on(node).setMaintenance sets maintenance on another agent, even with a long reason", async () => {
+  it("agent.node(node).setMaintenance sets maintenance on another agent, even with a long reason", async () => {
     const reason = "磁盘 ".repeat(1000);
-    await server.on("owner").setMaintenance(true, { serviceId: "web", reason });
+    await server.node("owner").setMaintenance(true, { serviceId: "web", reason });
     assert.equal(owner.api.local.checks.get("_service_maintenance:web")?.check.notes, reason);
     assert.match(await send("PUT", "on/Owner/service/maintenance/web?enable=false"), /^200/);
     assert.equal(owner.api.local.checks.size, 0);
-    await assert.rejects(server.on("Owner").setMaintenance(true, { reason: reason.repeat(10) }), { code: "too-large" });
+    await assert.rejects(server.node("Owner").setMaintenance(true, { reason: reason.repeat(10) }), { code: "too-large" });
   });
 
-  it("agent.on(node).runCheck runs a check on another agent and redacts the secrets in its definition", async () => {
+  it("agent.node(node).runCheck runs a check on another agent and redacts the secrets in its definition", async () => {
     const target = `${server.url}/v1/kv/missing`;
     const http = `${target.replace("//", "//me:secret@")}?key=a@secret`;
     await owner.local.registerCheck({ name: "a/b", http, interval: 1e10, header: { Key: ["secret"] }, body: "secret" });
-    const { failuresInARow, output = "", definition } = await server.on("Owner").runCheck("a/b");
+    const { failuresInARow, output = "", definition } = await server.node("Owner").runCheck("a/b");
     assert.deepEqual([failuresInARow, definition.target], [1, target]);
     assert.ok(output.startsWith(`HTTP GET ${target}: 404 Not Found`), output);
     for (const shown of [await send("GET", "on/Owner/check/runs/a/b"), await send("GET", "check/runs", owner)]) {
@@ -74,16 +74,16 @@ describe("remote repairs", () => {
     assert.equal(owner.api.local.checkRuns("long").output, "GET http://host/path");
   });
 
-  it("agent.on(node).deregisterService acts at the node's agent, or on the catalog for an external node", async () => {
+  it("agent.node(node).deregisterService acts at the node's agent, or on the catalog for an external node", async () => {
     await owner.local.registerService({ name: "old" });
-    assert.equal(await server.on("Owner").deregisterService("old"), "agent");
+    assert.equal(await server.node("Owner").deregisterService("old"), "agent");
     assert.deepEqual([...owner.api.local.services.keys()], ["web"]);
     const body = JSON.stringify({ Node: "external", Address: "10.0.0.1", Service: { Service: "old" } });
     await server.fetch("/v1/catalog/register", { method: "PUT", body });
     const guarded = await client("guarded", { http_config: { block_endpoints: ["/v1/catalog/deregister"] } });
     assert.match(await send("PUT", "on/external/service/deregister/old", guarded), /^404 No agent/);
-    assert.equal(await owner.on("external").deregisterService("old"), "catalog");
-    await assert.rejects(owner.on("external").deregisterService("old"), /has no service with the ID "old"/);
+    assert.equal(await owner.node("external").deregisterService("old"), "catalog");
+    await assert.rejects(owner.node("external").deregisterService("old"), /has no service with the ID "old"/);
   });
 
   it("/v1/agent/on/:node rejects each invalid request with a specific error", async () => {
@@ -120,11 +120,11 @@ describe("remote repairs", () => {
     assert.deepEqual(await repairs.carryOut(repair), { at: "agent" });
   });
 
-  it("agent.since() changes only with a check's status, and /v1/health/node omits that time", async () => {
+  it("agent.checkStatusTimes() changes only with a check's status, and /v1/health/node omits that time", async () => {
     const write = async (Status: string, Output: string): Promise<number> => {
       const body = JSON.stringify({ Node: "timed", Address: "10.0.0.2", Check: { Name: "c", Status, Output } });
       await server.fetch("/v1/catalog/register", { method: "PUT", body });
-      return (await owner.since({ node: "timed" }))[0]?.since ?? assert.fail("the check has no time");
+      return (await owner.checkStatusTimes({ node: "timed" }))[0]?.since ?? assert.fail("the check has no time");
     };
     const first = await write("critical", "a");
     await waitFor(

@@ -9,7 +9,7 @@ const worker = await bundleWorker(`import { Consul as Original } from "proconsul
   const now = Date.now;
   export class Consul extends Original {
     constructor(state, env) {
-      super(state, env, { idleTime: 1 });
+      super(state, env, { idleTimeout: 1 });
       this.state = state;
     }
     fetch(request) {

@@ -13,7 +13,7 @@ const worker = await bundleWorker(`
 
   export class Consul extends Original {
     constructor(state, env) {
-      super(state, env, { plugins: [followPlugin, uiPlugin], idleTime: 500 });
+      super(state, env, { plugins: [followPlugin, uiPlugin], idleTimeout: 500 });
     }
   }
   export { default } from "./worker.js";

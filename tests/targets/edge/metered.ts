@@ -12,7 +12,8 @@ export interface Usage {
 
 /**
  * `/usage` returns the usage since its last call, and does not touch the object. `/hours/N` sets
- * both clocks ahead. A check of the type "slow" takes 300 ms. The variable IDLE_TIME is `idleTime`.
+ * both clocks ahead. A check of the type "slow" takes 300 ms. The variable IDLE_TIME is
+ * `idleTimeout`.
  */
 export const meteredWorker = await bundleWorker(`import { Consul as Original } from "proconsul/edge";
   import worker from "./worker.js";
@@ -66,7 +67,7 @@ export const meteredWorker = await bundleWorker(`import { Consul as Original } f
         usage.rows.setAlarm++;
         return setAlarm(time);
       };
-      super(state, env, { plugins: [meter], idleTime: env.IDLE_TIME });
+      super(state, env, { plugins: [meter], idleTimeout: env.IDLE_TIME });
     }
     alarm() {
       usage.requests++;

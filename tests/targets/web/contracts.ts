@@ -1,9 +1,9 @@
 /** The contracts of the web runtime. bundle.ts makes them fit for a browser and for workerd. */
 
+import { openKeyValueStorage } from "../../../adapters/shared/storage/key-value-storage.ts";
+import { deletionsForKeys, type OpenKeyValueStore } from "../../../adapters/shared/storage/key-value-store.ts";
 import { collect, entry, stream } from "../../../adapters/storage/test-data.ts";
 import { testKeyValueStore } from "../../../adapters/storage/testing.ts";
-import { openKeyValueStorage } from "../../../adapters/web/key-value-storage.ts";
-import { deletionsForKeys, type OpenKeyValueStore } from "../../../adapters/web/key-value-store.ts";
 import { createRuntime } from "../../../adapters/web/runtime.ts";
 import type { Capability } from "../../../core/ports/mod.ts";
 import { utf8 } from "../../../core/values/bytes.ts";
@@ -43,7 +43,7 @@ export function runWebContracts(name: string, openStore: OpenKeyValueStore): Pro
 }
 
 function keyValueStoreContract(name: string, openStore: () => ReturnType<OpenKeyValueStore>): void {
-  const open = async () => openKeyValueStorage(await openStore(), name);
+  const open = async () => openKeyValueStorage(openStore, name);
   const remove = async (prefix: string): Promise<void> => {
     const store = await openStore();
     await store.change(deletionsForKeys(await store.names(prefix)));
@@ -69,7 +69,10 @@ function keyValueStoreContract(name: string, openStore: () => ReturnType<OpenKey
   it("web storage rejects data in a newer format", async () => {
     const store = await openStore();
     await store.change(new Map([["format/proconsul.version", utf8("data format 999 by Proconsul 9.0.0\n").slice()]]));
-    await assert.rejects(openKeyValueStorage(store, name), /Install 9.0.0 or later/);
+    await assert.rejects(
+      openKeyValueStorage(async () => store, name),
+      /Install 9.0.0 or later/,
+    );
     await remove("");
   });
 }

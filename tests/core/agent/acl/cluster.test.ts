@@ -1,7 +1,7 @@
 /** ACL enforcement through HTTP with its hot path, DNS and RPC, at each kind of agent. */
 import { Resolver } from "node:dns/promises";
-import type { ClusterMember } from "../../../../adapters/compose/cluster/cluster.ts";
 import { aclConfig, hcl, managementSecret, tokenWith } from "../../../support/acl.ts";
+import type { ClusterMember } from "../../../support/embedded.ts";
 import { createCluster } from "../../../support/embedded.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { registration, serviceFields } from "../../../support/registration.ts";

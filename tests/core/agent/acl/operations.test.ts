@@ -1,7 +1,6 @@
 /** Tokens between agents: at the server port, on the way to the leader, and in repairs. */
 
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../../../adapters/compose/embed.ts";
 import { encodeUserEvent } from "../../../../core/agent/events/payload.ts";
 import { fetchSnapshot, pushSnapshot } from "../../../../core/archive/stream.ts";
 import { isMap } from "../../../../core/codec/msgpack.ts";
@@ -13,6 +12,7 @@ import { RpcClient } from "../../../../core/rpc/client.ts";
 import { realPorts } from "../../../interop/ports.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../../support/acl.ts";
 import { aclApi } from "../../../support/acl-api.ts";
+import type { AgentHandle } from "../../../support/embedded.ts";
 import { createAgent, createCluster } from "../../../support/embedded.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { waitLimit } from "../../../support/wait-limit.ts";
@@ -112,12 +112,12 @@ describe("a server with a management token as its default token", () => {
   });
 
   it("a server uses its default token for outgoing repair requests but not for incoming ones", async () => {
-    await assert.rejects(client.on("server").setMaintenance(true), /anonymous token lacks permission 'node:write'/);
+    await assert.rejects(client.node("server").setMaintenance(true), /anonymous token lacks permission 'node:write'/);
     const token = await tokenWith(server.fetch, 'node "server" { policy = "write" }');
-    await client.on("server", { token }).setMaintenance(true);
+    await client.node("server", { token }).setMaintenance(true);
     assert.equal(server.api.local.checks.get("_node_maintenance")?.token, "");
-    await assert.rejects(server.on("client", { token }).setMaintenance(true), denied);
-    await server.on("client").setMaintenance(true);
+    await assert.rejects(server.node("client", { token }).setMaintenance(true), denied);
+    await server.node("client").setMaintenance(true);
   });
 });
 

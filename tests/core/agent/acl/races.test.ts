@@ -1,9 +1,9 @@
 /** The ACL layer checks a command before earlier ones in the log are applied. */
 import { after, before } from "node:test";
-import type { AgentHandle } from "../../../../adapters/compose/embed.ts";
 import type { Command } from "../../../../core/catalog/model/commands.ts";
 import { checksPerRegistrationMax } from "../../../../core/limits/work-limits.ts";
 import { aclConfig, managementSecret, tokenWith } from "../../../support/acl.ts";
+import type { AgentHandle } from "../../../support/embedded.ts";
 import { createAgent } from "../../../support/embedded.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields, registration, serviceFields } from "../../../support/registration.ts";

@@ -1,8 +1,8 @@
-import { AgentError } from "../../core/errors/errors.ts";
-import type { SnapshotMeta, SnapshotStore } from "../../core/ports/storage.ts";
-import { type Bytes, text, utf8 } from "../../core/values/bytes.ts";
-import { snapshotsKept } from "../shared/storage/memory.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
+import type { SnapshotMeta, SnapshotStore } from "../../../core/ports/storage.ts";
+import { type Bytes, text, utf8 } from "../../../core/values/bytes.ts";
 import { deletionsForKeys, type KeyValueStore, sortableNumber } from "./key-value-store.ts";
+import { snapshotsKept } from "./memory.ts";
 
 /**
  * Snapshots in pieces. The description is written last, and makes a snapshot visible. Pieces

@@ -1,10 +1,10 @@
-/** Lets an embedding application operate on other agents: `agent.on("web-3").runCheck("disk")`. */
-import type { CheckRunReport } from "../../core/api/local.ts";
-import type { Repair, RepairApi, RepairResult } from "../../core/api/repair.ts";
-import type { WriteOptions } from "../../core/api/store.ts";
-import { parseArgument, parseOptions } from "../../core/config/arguments.ts";
-import { AgentError } from "../../core/errors/errors.ts";
-import { boolean, defined, nonEmpty, type Rules, string } from "../../core/values/rules.ts";
+/** Lets an embedding application operate on other agents: `node("web-3").runCheck("disk")`. */
+import type { CheckRunReport } from "../../../core/api/local.ts";
+import type { Repair, RepairApi, RepairResult } from "../../../core/api/repair.ts";
+import type { WriteOptions } from "../../../core/api/store.ts";
+import { parseArgument, parseOptions } from "../../../core/config/arguments.ts";
+import { AgentError } from "../../../core/errors/errors.ts";
+import { boolean, defined, nonEmpty, type Rules, string } from "../../../core/values/rules.ts";
 
 /** The datacenter and ACL token of a request. Default: the agent's datacenter and default token. */
 export type Where = Pick<WriteOptions, "datacenter" | "token">;
@@ -45,9 +45,9 @@ export interface NodeHandle {
 }
 
 export function createNodeRepairHandle(repair: RepairApi | undefined, node: string, given?: Where): NodeHandle {
-  if (repair === undefined) throw new AgentError("not-supported", { message: 'agent.on needs the plugin "repair"' });
+  if (repair === undefined) throw new AgentError("not-supported", { message: 'node() needs the feature "repair"' });
   parseArgument(nonEmpty, node, "node");
-  const where = parseOptions(whereRules, given, "on");
+  const where = parseOptions(whereRules, given, "node");
   const carryOut = (kind: Repair["kind"], id: string) =>
     repair.carryOut({ kind, node, id: parseArgument(nonEmpty, id, "id") }, where);
   const runsOf = async (kind: Repair["kind"], id: string): Promise<CheckRunReport> => {

@@ -1,27 +1,29 @@
 /**
  * The agent's three stores on top of a key-value store.
  *
- *   format/…          see shared/data-format.ts       snapshot/ID    a snapshot's description
+ *   format/…          see data-format.ts              snapshot/ID    a snapshot's description
  *   vote              the term and the vote           piece/ID/N     a piece of its content
  *   log/INDEX         one entry                       file/NAME      a small file
  */
 
-import { AgentError, messageOf } from "../../core/errors/errors.ts";
-import type { Storage } from "../../core/ports/storage.ts";
-import type { Bytes } from "../../core/values/bytes.ts";
-import { listOf, type Rule, rule, string, typeOf } from "../../core/values/rules.ts";
-import { checkAndStampDataFormat } from "../shared/storage/data-format.ts";
+import { AgentError, messageOf } from "../../../core/errors/errors.ts";
+import type { Storage } from "../../../core/ports/storage.ts";
+import type { Bytes } from "../../../core/values/bytes.ts";
+import { listOf, type Rule, rule, string, typeOf } from "../../../core/values/rules.ts";
+import { checkAndStampDataFormat } from "./data-format.ts";
 import { KeyValueFileStore } from "./key-value-files.ts";
 import { KeyValueRaftStore } from "./key-value-log.ts";
 import { KeyValueSnapshotStore } from "./key-value-snapshots.ts";
-import type { KeyValueStore } from "./key-value-store.ts";
+import type { KeyValueStore, OpenKeyValueStore } from "./key-value-store.ts";
 
 /**
- * Closes the key-value store with the storage, or if it rejects. Its failures are `storage-failed`.
+ * Opens a key-value store, and closes it with the storage, or if this rejects. The store's failures
+ * become `storage-failed`.
  */
-export async function openKeyValueStorage(given: KeyValueStore, dataDir: string): Promise<Storage> {
-  const store = checkedKeyValueStore(given);
+export async function openKeyValueStorage(open: OpenKeyValueStore, dataDir: string): Promise<Storage> {
+  const given = await openStore(open, dataDir);
   try {
+    const store = checkedKeyValueStore(given);
     await checkAndStampDataFormat(
       new KeyValueFileStore(store, "format/"),
       dataDir,
@@ -40,8 +42,19 @@ export async function openKeyValueStorage(given: KeyValueStore, dataDir: string)
       },
     };
   } catch (error) {
-    await store.close();
+    // The first error says more, and the store may not even have this method.
+    await attempt("close", () => given.close()).catch(() => undefined);
     throw error;
+  }
+}
+
+/** Keeps the code of an `AgentError`, with which an adapter can say why it has failed. */
+async function openStore(open: OpenKeyValueStore, dataDir: string): Promise<KeyValueStore> {
+  try {
+    return await open(dataDir);
+  } catch (cause) {
+    if (cause instanceof AgentError) throw cause;
+    throw new AgentError("storage-failed", { message: `Cannot open the agent's data: ${messageOf(cause)}`, cause });
   }
 }
 

@@ -1,7 +1,8 @@
 /** The tokens of an agent's ports and plugins in the container, and how to replace one. */
 
-import type { Capability, Runtime } from "../../core/ports/mod.ts";
-import type { AgentPlugin } from "./user-plugins.ts";
+import type { AnyPlugin } from "../../../core/plugin/host.ts";
+import type { Capability, Runtime } from "../../../core/ports/mod.ts";
+import type { Plugin } from "../../plugin/plugin.ts";
 
 /** A dependency injection token: a string key that also carries the type of its value. */
 export type Token<Value> = string & { readonly type?: Value };
@@ -22,7 +23,7 @@ export const tokens: {
   /** Returns the token of any port (runtime interface) of `Runtime`, such as "httpClient". */
   port<Name extends Capability>(name: Name): Token<Runtime[Name]>;
   /** Returns the token of a plugin, such as "ui". Override it with `undefined` to disable it. */
-  plugin(name: string): Token<AgentPlugin | undefined>;
+  plugin(name: string): Token<Plugin | AnyPlugin | undefined>;
 } = {
   clock: port("clock"),
   logger: port("logger"),
@@ -33,9 +34,11 @@ export const tokens: {
 
 /** A replacement for one part of an agent. Create it with {@link override}. */
 export interface Override {
-  /** Identifies the port or plugin to replace. It comes from {@link tokens}. */
+  /** Marks the result of {@link override}. */
+  readonly kind: "override";
+  /** @internal Identifies the port or plugin to replace. It comes from {@link tokens}. */
   readonly token: string;
-  /** Receives the value that the agent would otherwise use, and returns the one to use. */
+  /** @internal Receives the value that the agent would otherwise use, and returns the one to use. */
   readonly replace: (current: never) => unknown;
 }
 
@@ -45,10 +48,12 @@ export interface Override {
  * @param replace Receives the value that the agent would otherwise use, and returns a wrapper or a
  *   replacement.
  * @example
- * import { createAgent, override, tokens } from "proconsul";
+ * import { createAgent } from "proconsul";
+ * import { override, tokens } from "proconsul/unstable";
  *
- * const agent = await createAgent({ overrides: [override(tokens.plugin("ui"), () => undefined)] });
+ * const frozen = override(tokens.clock, (clock) => ({ ...clock, wall: () => Date.UTC(2040, 0) }));
+ * const agent = await createAgent({ overrides: [frozen] });
  */
 export function override<Value>(token: Token<Value>, replace: (current: Value) => NoInfer<Value>): Override {
-  return { token, replace };
+  return { kind: "override", token, replace };
 }

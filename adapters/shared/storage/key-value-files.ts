@@ -1,6 +1,6 @@
-import type { FileStore } from "../../core/ports/storage.ts";
-import { type Bytes, concat, emptyBytes } from "../../core/values/bytes.ts";
-import { checkedFileName } from "../shared/storage/file-name.ts";
+import type { FileStore } from "../../../core/ports/storage.ts";
+import { type Bytes, concat, emptyBytes } from "../../../core/values/bytes.ts";
+import { checkedFileName } from "./file-name.ts";
 import type { KeyValueStore } from "./key-value-store.ts";
 
 /**

@@ -1,7 +1,7 @@
-import { AgentError, assert } from "../../core/errors/errors.ts";
-import type { HardState, LogEntry, RaftStore, RaftWrite } from "../../core/ports/storage.ts";
-import type { LogIndex } from "../../core/types/ids.ts";
-import { type Bytes, text, utf8 } from "../../core/values/bytes.ts";
+import { AgentError, assert } from "../../../core/errors/errors.ts";
+import type { HardState, LogEntry, RaftStore, RaftWrite } from "../../../core/ports/storage.ts";
+import type { LogIndex } from "../../../core/types/ids.ts";
+import { type Bytes, text, utf8 } from "../../../core/values/bytes.ts";
 import { type KeyValueChanges, type KeyValueStore, sortableNumber } from "./key-value-store.ts";
 
 /** Where the fields of an entry begin in its stored value. */

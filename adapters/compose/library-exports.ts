@@ -1,0 +1,12 @@
+/** The types and classes that `proconsul` exports on every runtime, including the web. */
+
+export type { PluginState, PluginStatus } from "../../core/api/plugins.ts";
+export type { CheckDefinitionInput, ServiceDefinitionInput } from "../../core/config/definitions-from-code.ts";
+export type { ConfigInput } from "../../core/config/input.ts";
+export type { PluginSettings } from "../../core/config/plugins.ts";
+export { AgentError, type AgentErrorOptions, type ErrorCode } from "../../core/errors/errors.ts";
+export type { KeyValueChanges, KeyValueStore, OpenKeyValueStore } from "../shared/storage/key-value-store.ts";
+export type { AgentLogger } from "./agent-logger.ts";
+export type { AgentHandle, CreateAgentOptions } from "./embed.ts";
+export type { Feature } from "./left-out.ts";
+export type { BuiltInPlugin } from "./user-plugins.ts";
