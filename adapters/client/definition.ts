@@ -5,7 +5,6 @@ import {
   callback,
   type Duration,
   defined,
-  type InBothCases,
   integer,
   json,
   listOf,
@@ -68,83 +67,113 @@ export interface RegistrationOptions {
 }
 
 /** A check as in a file: `ttl`, an alias, or `interval` and one target, such as `http`. */
-export type CheckOptions = InBothCases<CheckFields>;
-
-/** The fields of a check definition. */
-interface CheckFields {
+export interface CheckOptions {
   /** Unique on its agent. Default: the agent derives it from the instance's ID. */
-  readonly id?: string;
+  readonly id?: string | undefined;
   /** A name for people. Default: the agent derives it from the service's name. */
-  readonly name?: string;
+  readonly name?: string | undefined;
   /** A description for people. */
-  readonly notes?: string;
+  readonly notes?: string | undefined;
   /** The status before the first result. Default: "critical". */
-  readonly status?: string;
+  readonly status?: string | undefined;
   /** A URL to request. A status of 2xx passes, 429 is a warning, and all else is critical. */
-  readonly http?: string;
+  readonly http?: string | undefined;
   /** The method of an HTTP check. Default: "GET". */
-  readonly method?: string;
+  readonly method?: string | undefined;
   /** The request headers of an HTTP check. */
-  readonly header?: Readonly<Record<string, readonly string[]>>;
+  readonly header?: Readonly<Record<string, readonly string[]>> | undefined;
   /** The request body of an HTTP check. */
-  readonly body?: string;
+  readonly body?: string | undefined;
   /** Makes an HTTP check treat a redirect as the final response. Default: false. */
-  readonly disableRedirects?: boolean;
+  readonly disableRedirects?: boolean | undefined;
+  /** The same as `disableRedirects`. */
+  readonly disable_redirects?: boolean | undefined;
   /** The "host:port" that must accept a TCP connection. */
-  readonly tcp?: string;
+  readonly tcp?: string | undefined;
   /** Makes a TCP check also complete a TLS handshake. Default: false. */
-  readonly tcpUseTls?: boolean;
+  readonly tcpUseTls?: boolean | undefined;
+  /** The same as `tcpUseTls`. */
+  readonly tcp_use_tls?: boolean | undefined;
   /** The "host:port" to send a datagram to. The check is critical if the datagram is refused. */
-  readonly udp?: string;
+  readonly udp?: string | undefined;
   /** The "host:port" or "host:port/service" to ask with gRPC's health protocol. */
-  readonly grpc?: string;
+  readonly grpc?: string | undefined;
   /** Uses TLS for a gRPC check. Default: false. */
-  readonly grpcUseTls?: boolean;
+  readonly grpcUseTls?: boolean | undefined;
+  /** The same as `grpcUseTls`. */
+  readonly grpc_use_tls?: boolean | undefined;
   /** The "host:port" that must answer a PING frame of HTTP/2. */
-  readonly h2ping?: string;
+  readonly h2ping?: string | undefined;
   /** Uses TLS for an `h2ping` check. Default: true. */
-  readonly h2pingUseTls?: boolean;
+  readonly h2pingUseTls?: boolean | undefined;
+  /** The same as `h2pingUseTls`. */
+  readonly h2ping_use_tls?: boolean | undefined;
   /** The name that the target's certificate must have. Default: the host of the target. */
-  readonly tlsServerName?: string;
+  readonly tlsServerName?: string | undefined;
+  /** The same as `tlsServerName`. */
+  readonly tls_server_name?: string | undefined;
   /** Accepts any certificate of the target. Default: false. */
-  readonly tlsSkipVerify?: boolean;
+  readonly tlsSkipVerify?: boolean | undefined;
+  /** The same as `tlsSkipVerify`. */
+  readonly tls_skip_verify?: boolean | undefined;
   /**
    * A command and its arguments. The exit code 0 passes, 1 is a warning, and all else is critical.
    * The agent needs `enable_script_checks`.
    */
-  readonly args?: readonly string[];
+  readonly args?: readonly string[] | undefined;
   /** Runs `args` in this Docker container. */
-  readonly dockerContainerId?: string;
+  readonly dockerContainerId?: string | undefined;
+  /** The same as `dockerContainerId`. */
+  readonly docker_container_id?: string | undefined;
   /** A service of systemd, launchd or Windows that must be running. */
-  readonly osService?: string;
+  readonly osService?: string | undefined;
+  /** The same as `osService`. */
+  readonly os_service?: string | undefined;
   /** Mirrors the health of the instance with this ID. */
-  readonly aliasService?: string;
+  readonly aliasService?: string | undefined;
+  /** The same as `aliasService`. */
+  readonly alias_service?: string | undefined;
   /** The node of `aliasService`. Without that, the check mirrors the health of this node. */
-  readonly aliasNode?: string;
+  readonly aliasNode?: string | undefined;
+  /** The same as `aliasNode`. */
+  readonly alias_node?: string | undefined;
   /** A check type that a plugin of the agent provides, such as "redis". */
-  readonly type?: string;
+  readonly type?: string | undefined;
   /** The settings of that type. They are sent as JSON, and the agent validates them. */
-  readonly settings?: Readonly<Record<string, unknown>>;
+  readonly settings?: Readonly<Record<string, unknown>> | undefined;
   /**
    * The check becomes critical if it gets no update for this long. The client updates the first TTL
    * check that has no `id`. The program must update the others.
    */
-  readonly ttl?: Duration;
+  readonly ttl?: Duration | undefined;
   /** The time between two runs. Every check needs it, except for TTL and alias checks. */
-  readonly interval?: Duration;
+  readonly interval?: Duration | undefined;
   /** The time limit of one run. Default: 30 s for a command, and otherwise 10 s. */
-  readonly timeout?: Duration;
+  readonly timeout?: Duration | undefined;
   /** The number of successes in a row after which the check passes. Default: one is enough. */
-  readonly successBeforePassing?: number;
+  readonly successBeforePassing?: number | undefined;
+  /** The same as `successBeforePassing`. */
+  readonly success_before_passing?: number | undefined;
   /** The number of failures in a row after which it warns. Default: `failuresBeforeCritical`. */
-  readonly failuresBeforeWarning?: number;
+  readonly failuresBeforeWarning?: number | undefined;
+  /** The same as `failuresBeforeWarning`. */
+  readonly failures_before_warning?: number | undefined;
   /** The number of failures in a row after which the check is critical. Default: one is enough. */
-  readonly failuresBeforeCritical?: number;
+  readonly failuresBeforeCritical?: number | undefined;
+  /** The same as `failuresBeforeCritical`. */
+  readonly failures_before_critical?: number | undefined;
   /** The agent removes the instance after this check has been critical for this long. */
-  readonly deregisterCriticalServiceAfter?: Duration;
+  readonly deregisterCriticalServiceAfter?: Duration | undefined;
+  /** The same as `deregisterCriticalServiceAfter`. */
+  readonly deregister_critical_service_after?: Duration | undefined;
   /** The bytes of output that are kept. Default and maximum: `check_output_max_size`. */
-  readonly outputMaxSize?: number;
+  readonly outputMaxSize?: number | undefined;
+  /** The same as `outputMaxSize`. */
+  readonly output_max_size?: number | undefined;
 }
+
+/** The rules accept both spellings of a key, and return the one in camelCase. */
+type CheckFields = Omit<CheckOptions, `${string}_${string}`>;
 
 const checkFields = optionsOf<CheckFields>({
   id: nonEmpty,

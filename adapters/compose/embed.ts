@@ -17,13 +17,9 @@ import type { AgentApi } from "../../core/api/agent.ts";
 import type { PluginStatus } from "../../core/api/plugins.ts";
 import { parseArgument, parseOptions, parseSetting } from "../../core/config/arguments.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
-import {
-  type CheckDefinitionInput,
-  parseCheck,
-  parseService,
-  type ServiceDefinitionInput,
-} from "../../core/config/definitions-from-code.ts";
+import { parseCheck, parseService } from "../../core/config/definitions-from-code.ts";
 import type { ConfigInput } from "../../core/config/input.ts";
+import type { CheckDefinitionInput, ServiceDefinitionInput } from "../../core/config/input-keys.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
 import { AgentError } from "../../core/errors/errors.ts";
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";

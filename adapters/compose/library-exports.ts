@@ -1,8 +1,8 @@
 /** The types and classes that `proconsul` exports on every runtime, including the web. */
 
 export type { PluginState, PluginStatus } from "../../core/api/plugins.ts";
-export type { CheckDefinitionInput, ServiceDefinitionInput } from "../../core/config/definitions-from-code.ts";
 export type { ConfigInput } from "../../core/config/input.ts";
+export type { CheckDefinitionInput, ConfigKeys, ServiceDefinitionInput } from "../../core/config/input-keys.ts";
 export type { PluginSettings } from "../../core/config/plugins.ts";
 export { AgentError, type AgentErrorOptions, type ErrorCode } from "../../core/errors/errors.ts";
 export type { KeyValueChanges, KeyValueStore, OpenKeyValueStore } from "../shared/storage/key-value-store.ts";

@@ -5,13 +5,14 @@
 
 // Plugins and their context.
 
-export type { PluginLogger } from "../../core/plugin/logger.ts";
+export type { LogFields, PluginLogger } from "../../core/plugin/logger.ts";
+export type { LogLevel } from "../../core/ports/telemetry.ts";
 export { definePlugin, type LocalNode, type Plugin, type PluginContext, type PluginLifecycle } from "./plugin.ts";
 
 // Configuration.
 
 export { parseDuration } from "./duration.ts";
-export type { Schema, StandardSchema } from "./support/schema.ts";
+export type { Schema, SchemaIssue, SchemaResult, StandardSchema } from "./support/schema.ts";
 
 // The client.
 
@@ -48,6 +49,8 @@ export {
   type CommandFlag,
   type CommandFlags,
   defineCommand,
+  type FlagTypes,
+  type FlagValue,
   type PluginCommand,
 } from "./extensions/commands.ts";
 

@@ -6,41 +6,12 @@
 import { AgentError } from "../errors/errors.ts";
 import type { Json } from "../types/json.ts";
 import { isObject } from "../values/json.ts";
-import { type Duration, type InBothCases, json, port } from "../values/rules.ts";
+import { json, port } from "../values/rules.ts";
 import { parseArgument } from "./arguments.ts";
 import type { CheckDefinition, ServiceDefinition } from "./definitions/definitions.ts";
 import { checkFromFile, serviceFromFile } from "./definitions-from-file.ts";
+import type { CheckDefinitionInput, ServiceDefinitionInput } from "./input-keys.ts";
 import { decodeDefinition, type Settings } from "./schema/decode.ts";
-
-type DurationKey = "ttl" | "interval" | "timeout" | "deregisterCriticalServiceAfter";
-
-/** A check as in a configuration file. A duration is a text such as "10s", or milliseconds. */
-export type CheckDefinitionInput = InBothCases<Omit<CheckDefinition, DurationKey | "isLocal"> & Record<DurationKey, Duration>>;
-
-/** A service as in a configuration file. */
-export interface ServiceDefinitionInput
-  extends InBothCases<
-    Omit<ServiceDefinition, "checks" | "port" | "ports" | "weights" | "connectNative" | "sidecar" | "isSidecar">
-  > {
-  /** A number, or its digits. */
-  readonly port?: number | string | undefined;
-  /**
-   * The weights in DNS SRV records, by the instance's health. Each defaults to 1. `passing` must be
-   * at least 1.
-   */
-  readonly weights?: { readonly passing?: number; readonly warning?: number } | undefined;
-  /** One health check of the service. It can be combined with `checks`. */
-  readonly check?: CheckDefinitionInput | undefined;
-  /** Health checks that are registered and deregistered together with the service. */
-  readonly checks?: readonly CheckDefinitionInput[] | undefined;
-  /**
-   * Named ports, instead of `port`. Names must be unique, and exactly one port must be the
-   * `default`.
-   */
-  readonly ports?: readonly { readonly name: string; readonly port: number; readonly default?: boolean }[];
-  /** `{ sidecar_service: {} }` registers a sidecar with all defaults. */
-  readonly connect?: InBothCases<{ native: boolean; sidecarService: ServiceDefinitionInput }>;
-}
 
 /** Throws `bad-request`. */
 export function parseService(given: ServiceDefinitionInput): ServiceDefinition {

@@ -5,7 +5,7 @@ import type { Logger, LogLevel } from "../ports/telemetry.ts";
 import { typeOf } from "../values/rules.ts";
 
 /** Values that are appended to a log message as `key=value`. */
-type LogFields = Readonly<Record<string, unknown>>;
+export type LogFields = Readonly<Record<string, unknown>>;
 
 /**
  * Writes to the agent's log, under the plugin's name. Messages below the agent's `log_level` are

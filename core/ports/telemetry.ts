@@ -1,5 +1,6 @@
 import type { EpochMillis, Millis } from "../types/ids.ts";
 
+/** The severity of a log message, from the lowest to the highest. */
 export type LogLevel = "trace" | "debug" | "info" | "warn" | "error";
 
 /** Writes lines in Consul's log format, and drops those below the configured level. */

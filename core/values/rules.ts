@@ -22,12 +22,6 @@ type NormalForm<Value> = [Value, Duration] extends [Duration, Value] ? number : 
 /** One rule for each option, so that a table cannot differ from its interface. */
 export type Rules<Options> = { readonly [Key in keyof Options]-?: Rule<Parsed<Options>[Key]> };
 
-/** "tlsSkipVerify" becomes "tls_skip_verify". */
-type SnakeCase<Key> = Key extends `${infer First}${infer Rest}`
-  ? `${First extends Lowercase<First> ? First : `_${Lowercase<First>}`}${SnakeCase<Rest>}`
-  : Key;
-export type InBothCases<Fields> = { readonly [Key in keyof Fields as Key | SnakeCase<Key>]?: Fields[Key] | undefined };
-
 /** Such as "Object", "Array" or "Promise". Unlike `instanceof`, this works across realms. */
 export const typeOf = (value: unknown): string => ({}).toString.call(value).slice("[object ".length, -1);
 

@@ -83,6 +83,13 @@ export function configurationPage(tables) {
   ]);
 }
 
+/** Returns the rows of the agent's keys and of definitions, each with its `text`. */
+export function describedRows(tables) {
+  const texts = new Map(allSections(tables).flatMap(({ entries }) => entries));
+  const withText = (row) => ({ ...row, text: texts.get(row.key) });
+  return { agent: agentRows(tables).map(withText), definitions: definitionRows(tables).map(withText) };
+}
+
 function allSections(tables) {
   const own = agentRows(tables);
   const definitions = definitionRows(tables);

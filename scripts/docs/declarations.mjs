@@ -85,9 +85,26 @@ function describe(symbol, checker, declared) {
     file,
     comment: commentOf(statement),
     node: first,
+    unstableMembers: () => shown.flatMap(unstableMemberNames),
     text: () => shown.map((node) => declarationText(node, checker).replace(/^export /, "")).join("\n"),
-    uses: () => [...new Set(shown.flatMap(typeNames).flatMap((name) => declared(checker.getSymbolAtLocation(name)) ?? []))],
+    uses() {
+      if (literalsOf(first, checker) !== undefined) return [];
+      const used = shown.flatMap(typeNames).flatMap((name) => declared(checker.getSymbolAtLocation(name)) ?? []);
+      return [...new Set(used)];
+    },
   };
+}
+
+/**
+ * Returns the strings of a type that is derived from a constant, such as `(typeof names)[number]`,
+ * and otherwise undefined. Readers need the strings, and the constant is not public.
+ */
+function literalsOf(node, checker) {
+  if (!ts.isTypeAliasDeclaration(node) || !/\btypeof\b/.test(node.type.getText())) return undefined;
+
+  const type = checker.getTypeFromTypeNode(node.type);
+  if (!type.isUnion() || !type.types.every((member) => member.isStringLiteral())) return undefined;
+  return type.types.map(({ value }) => JSON.stringify(value)).sort();
 }
 
 /** The comment at the very top of a file without imports is about the file. */
@@ -101,6 +118,14 @@ const withoutMarks = (comment) => comment.replace(/^\/\*\*\s*|\s*\*\/$/g, "").re
 
 /** Such members are not promised. They stay in the .d.ts files, because others refer to them. */
 const isUnstable = (node) => node.jsDoc?.some((comment) => comment.getText().includes("@unstable")) === true;
+
+function unstableMemberNames(node) {
+  if (isUnstable(node)) return [node.name?.getText() ?? "(signature)"];
+
+  const names = [];
+  ts.forEachChild(node, (child) => void names.push(...unstableMemberNames(child)));
+  return names;
+}
 
 function withoutUnstableMembers(node) {
   const { text } = node.getSourceFile();
@@ -123,6 +148,8 @@ export const isPublic = (member) =>
 /** The source of a declaration, without bodies, values and private members. */
 function declarationText(node, checker) {
   const upTo = (end) => node.getSourceFile().text.slice(node.getStart(), end).trimEnd();
+  const literals = literalsOf(node, checker);
+  if (literals !== undefined) return `type ${node.name.text} =\n  | ${literals.join("\n  | ")};`;
   if (ts.isClassDeclaration(node)) {
     const members = node.members
       .filter(isPublic)
@@ -141,10 +168,17 @@ const inferredTypeFormat = ts.TypeFormatFlags.NoTruncation | ts.TypeFormatFlags.
 /** The names of the types that the public part of a declaration mentions. */
 function typeNames(node) {
   if (isUnstable(node) || (ts.isClassElement(node) && !isPublic(node))) return [];
-  const own = ts.isTypeReferenceNode(node) ? node.typeName : ts.isTypeQueryNode(node) ? node.exprName : undefined;
-  const names = [own ?? (ts.isExpressionWithTypeArguments(node) ? node.expression : [])].flat();
+  const own = referencedName(node);
+  const names = own === undefined ? [] : [own];
   ts.forEachChild(node, (child) => {
     if (child !== node.body && child !== node.initializer) names.push(...typeNames(child));
   });
   return names;
+}
+
+function referencedName(node) {
+  if (ts.isTypeReferenceNode(node)) return node.typeName;
+  if (ts.isTypeQueryNode(node)) return node.exprName;
+  if (ts.isImportTypeNode(node)) return node.qualifier;
+  return ts.isExpressionWithTypeArguments(node) ? node.expression : undefined;
 }

@@ -1,5 +1,6 @@
 // docs/reference/library: a page for each entry of the package. A declaration is shown as it is
 // written, with its comments, and links to the types that it uses.
+import { configTypesFile } from "./config-types.mjs";
 import { commentOf, readEntries } from "./declarations.mjs";
 import { readDescriptions } from "./descriptions.mjs";
 import { anchor, code, fenced, fill, item, link, page } from "./markdown.mjs";
@@ -23,27 +24,23 @@ export function libraryPages() {
   return new Map([index, ...pages].map(([file, text]) => [`${libraryFolder}/${file}`, text]));
 }
 
-/**
- * Gives each declaration a heading on the page of the first entry that exports it. A type that no
- * entry exports goes to the first page that needs it.
- */
+/** Gives each declaration a heading on the page of the first entry that exports it. */
 function locationsOf(entries) {
   const locations = new Map();
-  const assignLocation = (declaration, entry, isExported) => {
+  const assignLocation = (declaration, entry) => {
     if (locations.has(declaration)) return;
     const { keyword, name, file } = declaration;
     const taken = [...locations.values()].some((other) => other.entry === entry && other.anchor === anchor(`${keyword} ${name}`));
     const heading = `${keyword} ${code(name)}${taken ? ` of ${file.split("/").at(-1)}` : ""}`;
-    locations.set(declaration, { entry, heading, anchor: anchor(heading), isExported });
+    locations.set(declaration, { entry, heading, anchor: anchor(heading) });
   };
-  for (const entry of entries) for (const declaration of exportsOf(entry)) assignLocation(declaration, entry, true);
-  // A Map also visits the keys that are added meanwhile.
-  for (const [declaration, { entry }] of locations) for (const used of declaration.uses()) assignLocation(used, entry, false);
+  for (const entry of entries) for (const declaration of exportsOf(entry)) assignLocation(declaration, entry);
   return locations;
 }
 
 function linkTo(declaration, locations, from) {
   const location = locations.get(declaration);
+  if (location === undefined) throw new Error(`${declaration.file}: no entry point exports ${declaration.name}`);
   return link(code(declaration.name), location.heading, location.entry === from ? "" : fileOf(location.entry));
 }
 
@@ -52,10 +49,12 @@ function entryPage(entry, locations) {
   const links = (declarations) => declarations.map((each) => linkTo(each, locations, entry)).join(", ");
   const section = (declaration) => {
     const uses = declaration.uses().filter((used) => used !== declaration);
+    const hasConfigKeys = declaration.file === configTypesFile;
     return [
       `### ${locations.get(declaration).heading}`,
-      fenced("ts", declaration.text()),
+      !hasConfigKeys && fenced("ts", declaration.text()),
       prose(declaration.comment),
+      hasConfigKeys && "[The configuration reference](../configuration.md) lists its keys.",
       uses.length > 0 && fill(`Uses ${links(uses)}.`),
     ];
   };
@@ -64,20 +63,7 @@ function entryPage(entry, locations) {
     const rest = comment.slice(title.length + 1).trim();
     return [`## ${title}`, prose(rest), fill(`${links(exports)}.`), exports.filter(isHere).map(section)];
   });
-  const unexported = [...locations]
-    .filter(([, location]) => location.entry === entry && !location.isExported)
-    .map(([each]) => each);
-  return page(source, [
-    `# ${code(entry.name)}`,
-    fill(entry.summary),
-    entry.comment.match(/```ts\n.*?```/gs) ?? [],
-    groups,
-    unexported.length > 0 && [
-      "## Types that are not exported",
-      "The declarations above use these types, which cannot be imported by name.",
-      unexported.sort((left, right) => (left.name < right.name ? -1 : 1)).map(section),
-    ],
-  ]);
+  return page(source, [`# ${code(entry.name)}`, fill(entry.summary), entry.comment.match(/```ts\n.*?```/gs) ?? [], groups]);
 }
 
 /** A comment as Markdown. A paragraph with indented lines is a list or a picture: it is kept. */

@@ -8,11 +8,11 @@ export function page(source, blocks) {
   return `${[notice, ...blocks.flat(Infinity).filter(Boolean)].join("\n\n")}\n`;
 }
 
-/** Fills lines with a paragraph. All lines but the first begin with `indent`. */
-export function fill(text, indent = "") {
+/** Fills lines with a paragraph. The first begins with `firstIndent`, the others with `indent`. */
+export function fill(text, indent = "", firstIndent = "") {
   // A word that would begin a list, a heading or a block of HTML stays with the one before it.
   const [first, ...words] = text.trim().split(/\s+(?!\s|(?:[-+*>|]|#+|\d+[.)])\s|<)/);
-  const lines = [first];
+  const lines = [firstIndent + first];
   for (const word of words.map((each) => each.replace(/\s+/g, " "))) {
     if (lines.at(-1).length + 1 + word.length > columnsMax) lines.push(indent + word);
     else lines[lines.length - 1] += ` ${word}`;

@@ -1,15 +1,16 @@
-// The generated parts of docs/reference. Paths are relative to the root of the clone.
+// The files that scripts/reference generates. Paths are relative to the root of the clone.
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
 import { common } from "../build/options.mjs";
 import { commandsPage } from "./commands.mjs";
+import { configTypes, configTypesFile } from "./config-types.mjs";
 import { configurationPage } from "./configuration.mjs";
 import { httpApiPage } from "./http-api.mjs";
 import { libraryFolder, libraryPages } from "./library.mjs";
 import { metricsPage } from "./metrics.mjs";
-import { pluginApiList } from "./plugin-api.mjs";
+import { publicApiList } from "./public-api.mjs";
 
 /** `pages` resolves with the text of each file. A part owns all files in its `folder`. */
 export const parts = {
@@ -18,6 +19,7 @@ export const parts = {
       const tables = await loadTables();
       return new Map([
         ["docs/reference/configuration.md", configurationPage(tables)],
+        [configTypesFile, configTypes(tables)],
         ["docs/reference/commands.md", await commandsPage(tables)],
         ["docs/reference/metrics.md", metricsPage()],
         ["docs/reference/http-api.md", await httpApiPage(tables)],
@@ -25,7 +27,7 @@ export const parts = {
     },
   },
   library: { pages: libraryPages, folder: libraryFolder },
-  api: { pages: pluginApiList },
+  api: { pages: publicApiList },
 };
 
 /** The findings of the gate: files that differ from the code, or missing descriptions. */

@@ -65,7 +65,7 @@ export const gates = {
     "every @example compiles": () => checkTypes(writeExamples(program())),
   },
   api: {
-    "the interface for plugins is small, documented, and equal to its list": () => staleReference("api"),
+    "the stable entry points are small, expose no internals, and equal their list": () => staleReference("api"),
   },
   imports: {
     "imports go down, and folders form no circle": async () =>

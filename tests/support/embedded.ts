@@ -36,7 +36,7 @@ export async function createCluster(options?: CreateClusterOptions): Promise<Clu
 }
 
 /** Adds getters, so that they follow a reload of the agent and the restart of a member. */
-export function withInternals(agent: Library.AgentHandle): AgentHandle {
+function withInternals(agent: Library.AgentHandle): AgentHandle {
   for (const key of Object.keys(agentInternalsOf(agent)) as (keyof AgentInternals)[])
     Object.defineProperty(agent, key, { enumerable: true, get: () => agentInternalsOf(agent)[key] });
   return agent as AgentHandle;

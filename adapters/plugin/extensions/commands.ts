@@ -50,15 +50,25 @@ export interface CommandFlag {
   readonly required?: boolean;
 }
 
-interface FlagTypes {
+/** The type of a parsed value, for each `type` of a flag. */
+export interface FlagTypes {
+  /** The text as it was given. */
   string: string;
+  /** False if the flag is absent and has no default. */
   boolean: boolean;
+  /** A whole number. */
   integer: number;
+  /** Milliseconds. The user writes a duration such as "10s". */
   duration: number;
+  /** One item for each time that the flag is given. */
   list: readonly string[];
 }
 
-type FlagValue<Flag extends CommandFlag> = Flag extends { default: unknown } | { required: true } | { type: "boolean" | "list" }
+/** The type of a flag's parsed value. It includes undefined if the flag can be without a value. */
+export type FlagValue<Flag extends CommandFlag> = Flag extends
+  | { default: unknown }
+  | { required: true }
+  | { type: "boolean" | "list" }
   ? FlagTypes[Flag["type"]]
   : FlagTypes[Flag["type"]] | undefined;
 

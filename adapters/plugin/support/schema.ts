@@ -19,10 +19,16 @@ export interface StandardSchema<Output> {
   };
 }
 
-type SchemaResult<Output> = { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly SchemaIssue[] };
+/** The result of a Standard Schema's `validate`: the valid value, or what is wrong and where. */
+export type SchemaResult<Output> =
+  | { readonly value: Output; readonly issues?: undefined }
+  | { readonly issues: readonly SchemaIssue[] };
 
-interface SchemaIssue {
+/** One reason why a Standard Schema rejects a value. */
+export interface SchemaIssue {
+  /** Says what is wrong. */
   readonly message: string;
+  /** The keys that lead to the wrong value. Without them, the issue is about the whole value. */
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 

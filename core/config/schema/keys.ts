@@ -502,13 +502,6 @@ const renamed = [
   ["ui_config.enabled", "ui"],
 ] as const;
 
-type ListedRow = (typeof rows | typeof newerVersionRows | typeof ownRows)[number];
-
-/** The name of each dotted key's type. */
-export type TypeByKey = { [Each in ListedRow as Each[0]]: Each[1] } & {
-  [Each in (typeof tlsRows)[number] as `tls.${(typeof tlsSections)[number]}.${Each[0]}`]: Each[1];
-} & { [Each in (typeof renamed)[number] as Each[0]]: Extract<ListedRow, { 0: Each[1] }>[1] };
-
 function renamedRow([later, known, flag]: (typeof renamed)[number]): Row {
   const [, type, , reloadable] = rows.find(([key]) => key === known) as Row;
   return flag === undefined ? [later, type, none, reloadable, "renamed"] : [later, type, none, reloadable, "renamed", flag];
