@@ -37,7 +37,9 @@ async function checkSetups(runtime: FullRuntime, { plugins, without }: Program):
 
   const config = await loadConfig({ ...emptySources, devMode: true }, runtime.host);
   for (const plugin of plugins)
-    await validatePlugins(config, runtime, { plugins: [plugin], without }).catch((error: unknown) => {
-      if (messageOf(error).endsWith(leftOutSuffix)) throw error;
-    });
+    await validatePlugins({ ...config, plugins: [{ module: plugin.name }] }, runtime, { plugins: [plugin], without }).catch(
+      (error: unknown) => {
+        if (messageOf(error).endsWith(leftOutSuffix)) throw error;
+      },
+    );
 }

@@ -9,9 +9,10 @@ import { type Feature, parseWithout, requireFeature } from "./left-out.ts";
 /** The differences between your `consul` and the standard one. */
 export interface RunConsulOptions {
   /**
-   * Plugins that every agent of this program runs. Their settings go into the configuration under
-   * their names. With `() => import("my-plugin")`, commands such as `consul members` do not load
-   * the plugin. Default: none.
+   * The plugins of this program. Their commands and auto-join providers are always available. An
+   * agent calls a plugin's `setup` only if its configuration has a block with the plugin's name, or
+   * if the plugin is `required`. With `() => import("my-plugin")`, commands such as
+   * `consul members` do not load the plugin. Default: none.
    */
   readonly plugins?: readonly (Plugin | DiscoveryProvider | (() => Promise<object>))[];
   /** Built-in features to leave out. A configuration that needs one is rejected. Default: none. */

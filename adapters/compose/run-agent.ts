@@ -207,6 +207,7 @@ async function preparePlugins(
     runtime,
     without,
     entries: config.plugins,
+    areObjectsOptIn: true,
     loadModules: async (entries, takenNames) =>
       (await import("./loading/loading.ts")).loadForAgent(entries, { runtime, takenNames, uncaught }),
     onPluginObject: (status) => uncaught?.addObject(status),

@@ -4,12 +4,15 @@
  * A mistake in the configuration keeps the agent from starting: a missing file, an unsafe one, or
  * an invalid block. A mistake in a plugin's code only disables that plugin, unless it is required.
  */
+
 import { mergePluginSettings, type PluginEntry, type PluginSettings } from "../../core/config/plugins.ts";
 import { AgentError } from "../../core/errors/errors.ts";
+import { discoveryProviders } from "../../core/plugin/discovery.ts";
 import { type AnyPlugin, isInternalPlugin } from "../../core/plugin/host.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
-import { PluginInstance, requiredPluginError, setupTimeout } from "../plugin/instance.ts";
+import { adaptProvider } from "../plugin/extensions/providers.ts";
+import { internalNameOf, PluginInstance, requiredPluginError, setupTimeout } from "../plugin/instance.ts";
 import { parsePlugin } from "../plugin/parse.ts";
 import type { Plugin } from "../plugin/plugin.ts";
 import { applySchema } from "../plugin/support/schema.ts";
@@ -40,6 +43,11 @@ export interface UserPluginsOptions {
   readonly without?: readonly string[];
   /** The end of the error for a plugin that needs one of them. */
   readonly leftOutSuffix?: string;
+  /**
+   * True for `runConsul`, whose one program serves agents with different configurations. A plugin
+   * object is then off, unless it has a block or is required.
+   */
+  readonly areObjectsOptIn?: boolean;
   /** Called for each plugin object, before any of its functions runs. */
   readonly onPluginObject?: (status: StatusTracker) => void;
   /** Replaces or removes plugins after the modules have been loaded. */
@@ -77,14 +85,23 @@ export async function preparePlugins(options: UserPluginsOptions): Promise<Prepa
   });
 
   const instances: PluginInstance[] = [];
+  const offPlugins: AnyPlugin[] = [];
   for (const plugin of plugins) {
     if (isInternalPlugin(plugin)) continue;
     const { name } = plugin;
     const module = modules.find((each) => each.plugin?.name === name);
-    const settings = module?.settings ?? mergePluginSettings(entries.filter((entry) => entry.module === name));
+    const blocks = entries.filter((entry) => entry.module === name);
+    const settings = module?.settings ?? mergePluginSettings(blocks);
     const status = module?.status ?? new StatusTracker({ name, source: "program" }, runtime);
     if (module === undefined) options.onPluginObject?.(status);
     status.isRequired = settings.required ?? plugin.required ?? false;
+
+    const isWanted = !options.areObjectsOptIn || module !== undefined || blocks.length > 0 || status.isRequired;
+    if (!isWanted && plugin.setup !== undefined) {
+      status.state = "off";
+      offPlugins.push(providersOnly(plugin, status));
+      continue;
+    }
 
     const config = await parseConfig(plugin, settings, runtime);
     instances.push(
@@ -103,7 +120,7 @@ export async function preparePlugins(options: UserPluginsOptions): Promise<Prepa
   const failedModules = modules.filter(({ plugin }) => plugin === undefined).map(statusOnly);
   return {
     // The built-in features come first, so that the HTTP API runs when a user's plugin starts.
-    plugins: [...plugins.filter(isInternalPlugin), ...instances, ...failedModules],
+    plugins: [...plugins.filter(isInternalPlugin), ...instances, ...offPlugins, ...failedModules],
     async waitForStart(which) {
       const awaited = instances.filter((instance) => which === "all" || instance.status().isRequired);
       await Promise.all(awaited.map((instance) => instance.waitUntilRunning()));
@@ -143,6 +160,18 @@ async function parseConfig(plugin: Plugin, { config = {} }: PluginSettings, { cl
   } catch (cause) {
     throw new AgentError("config-invalid", { message: `plugin "${plugin.name}": ${describeThrown(cause)}`, cause });
   }
+}
+
+/** The providers of a plugin that is off do nothing until `retry_join` names them. */
+function providersOnly({ name, providers = [] }: Plugin, status: StatusTracker): AnyPlugin {
+  return {
+    kind: "internal",
+    name: internalNameOf(name),
+    setup({ extend }) {
+      for (const provider of providers) extend(discoveryProviders, adaptProvider(provider, status));
+    },
+    status: () => status.current(),
+  };
 }
 
 /** Lets `consul plugin list` show a module that could not be loaded. */

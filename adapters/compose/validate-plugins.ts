@@ -32,6 +32,7 @@ export async function validatePlugins(config: AgentConfig, commandRuntime: Runti
     runtime,
     without,
     entries: config.plugins,
+    areObjectsOptIn: true,
     loadModules: (entries, takenNames) => loadForAgent(entries, { runtime, takenNames }),
   });
 

@@ -13,7 +13,7 @@ export type { RunConsulOptions };
  * @example
  * import { runConsul } from "proconsul/cli";
  *
- * await runConsul({ plugins: [{ name: "hello", setup() {} }], without: ["ui"] });
+ * await runConsul({ plugins: [{ name: "hello", required: true, setup() {} }], without: ["ui"] });
  */
 export async function runConsul(options?: RunConsulOptions): Promise<void> {
   await runProgram(createRuntime({ gated: true }), options);

@@ -71,8 +71,7 @@ export class PluginInstance implements InternalPlugin {
   #stopped: Promise<void> | undefined;
 
   constructor(options: PluginInstanceOptions) {
-    // The prefix lets a later release add a built-in plugin whose name a user has already taken.
-    this.name = `plugin.${options.plugin.name}`;
+    this.name = internalNameOf(options.plugin.name);
     this.#options = options;
     this.#status = options.status;
   }
@@ -198,6 +197,11 @@ export class PluginInstance implements InternalPlugin {
     await status.guard("failed to stop", () => withTimeout(this.#options.clock, stopTimeout, this.#callStop()));
     await this.#connection?.disconnect();
   }
+}
+
+/** The prefix lets a later release add a built-in plugin whose name a user has already taken. */
+export function internalNameOf(name: string): string {
+  return `plugin.${name}`;
 }
 
 /** The error with which the agent exits after a required plugin has failed. */

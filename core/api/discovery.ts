@@ -6,7 +6,9 @@ import type { EpochMillis } from "../types/ids.ts";
 export interface AutoJoinSource {
   /** Resolves with at least one address, or rejects, within a bounded time. */
   find(cancel: Cancel): Promise<readonly string[]>;
-  /** Calls `onChange` whenever `find` may have a new result, until it is cancelled. Never throws. */
+  /**
+   * Calls `onChange` whenever `find` may have a new result, until it is cancelled. Never throws.
+   */
   watch(onChange: () => void, cancel: Cancel): void;
 }
 

@@ -2,9 +2,10 @@
 
 /**
  * A plugin is "failed" if its import, `setup` or `start` has failed. Any other error, such as one
- * in a route, leaves it "running" and only updates `lastError`.
+ * in a route, leaves it "running" and only updates `lastError`. A compiled-in plugin is "off" if
+ * the configuration does not name it, so that its `setup` is not called.
  */
-export type PluginState = "starting" | "running" | "failed" | "stopped";
+export type PluginState = "starting" | "running" | "failed" | "stopped" | "off";
 
 /** The state of one plugin of an agent. */
 export interface PluginStatus {

@@ -82,6 +82,8 @@ export interface BuildRequest {
   /** Paths or names of packages, which are resolved from the working directory. */
   readonly plugins: readonly string[];
   readonly without: readonly string[];
+  /** Packages that are not compiled in. The executable looks for them next to itself. */
+  readonly externals: readonly string[];
   /** Default: this machine. */
   readonly target?: string | undefined;
   /** Default: "consul", or "consul.exe" for Windows. */

@@ -26,7 +26,11 @@ function annotate(file) {
   writeFileSync(`${file}.map`, JSON.stringify({ ...map, sourcesContent, mappings: ";".repeat(lines.length) + map.mappings }));
 }
 
-const entryPoints = { build: "adapters/compose/build/release.ts", "build-check": "adapters/bun/build-check.ts" };
+const entryPoints = {
+  build: "adapters/compose/build/release.ts",
+  "build-check": "adapters/bun/build-check.ts",
+  externals: "adapters/compose/build/externals.ts",
+};
 for (const runtime of ["node", "bun", "deno"]) {
   for (const [name, file] of [
     ["consul", "main"],

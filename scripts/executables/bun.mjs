@@ -12,6 +12,7 @@ export async function buildWithBun({ target, scratch, output }) {
   await buildExecutable({
     plugins: [],
     without: [],
+    externals: [],
     target,
     output,
     workDirectory: scratch,

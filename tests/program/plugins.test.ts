@@ -149,10 +149,10 @@ describe("user-written plugins", () => {
       writeFileSync(join(cwd, "a.json"), '{ "plugins": { "./other.mjs": {} } }');
       assert.equal((await agent.request("PUT", "/v1/agent/reload")).status, 200);
       await agent.said(/only after a restart: key=plugins/);
-      await agent.said(/(?:uncaught.*){3}/s);
+      await agent.said(/(?:uncaught.*){3}/is);
       assert.match(agent.output, /left an error uncaught: plugin=timer error=late/);
       assert.match(agent.output, /left an error uncaught: plugin=promise error=forgotten/);
-      assert.match(agent.output, /left an error uncaught: plugin="timer or promise" error=bare/);
+      assert.match(agent.output, /Uncaught error of unknown origin: error=bare/);
     } finally {
       await agent.stop();
     }

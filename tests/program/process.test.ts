@@ -109,7 +109,7 @@ describe("an agent under a service manager", () => {
 });
 
 describe("`consul` in an untrusted working directory", () => {
-  it("`consul` loads no code or runtime settings from the working directory", async () => {
+  it("`consul` loads a plugin's dependencies, but no code or runtime settings from the working directory", async () => {
     const folder = temporaryFolder();
     plantIn(folder);
     await assertIgnored(folder, consulPath);

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { run, temporaryFolder } from "./program.ts";
+import { pluginWithDependencies } from "./plugin-package.ts";
+import { run } from "./program.ts";
 
 /** Fills a folder with the files by which an attacker could make a runtime run code. */
 export function plantIn(folder: string): void {
@@ -12,18 +13,24 @@ export function plantIn(folder: string): void {
   for (const name of [".env", ".env.local", ".env.production", ".env.development"])
     plant(name, "CONSUL_HTTP_SSL=true\nNODE_OPTIONS=--require=./planted.cjs\n");
   plant("deno.json", '{"preload": ["./planted.cjs"], "imports": {"node:fs": "./planted.cjs", "koffi": "./planted.cjs"}}');
-  plant("package.json", '{"type": "commonjs", "imports": {"#a": "./planted.cjs"}, "main": "./planted.cjs"}');
+  const redirects = { "dns-packet": "./planted.cjs", "node:fs": "./planted.cjs" };
+  const entryPoints = { main: "./planted.cjs", exports: "./planted.cjs", imports: { "#a": "./planted.cjs" }, browser: redirects };
+  plant("package.json", JSON.stringify({ name: "dns-packet", type: "commonjs", ...entryPoints }));
   plant("tsconfig.json", '{"compilerOptions": {"paths": {"*": ["./planted.cjs"]}}}');
-  mkdirSync(join(folder, "node_modules/koffi"), { recursive: true });
-  plant("node_modules/koffi/index.js", code);
+  for (const name of ["koffi", "dns-packet"]) {
+    mkdirSync(join(folder, "node_modules", name), { recursive: true });
+    plant(`node_modules/${name}/index.js`, code);
+  }
 }
 
-/** Types `consul`, spelled as `words`, in a planted folder. Fails if the folder has any effect. */
+/**
+ * Types `consul`, spelled as `words`, in a planted folder. Fails if the folder has any effect, or
+ * if a plugin cannot load its own dependencies.
+ */
 export async function assertIgnored(folder: string, ...words: readonly string[]): Promise<void> {
   const { stdout, stderr } = await run("env", [...words, "kv", "get", "-http-addr=127.0.0.1:1", "a"], { cwd: folder });
   // Only for a plugin does an executable look for code on the disk.
-  const plugin = join(temporaryFolder(), "a.mjs");
-  writeFileSync(plugin, 'export default { name: "a", discover: () => ["10.0.0.1"] };', { mode: 0o644 });
+  const plugin = pluginWithDependencies();
   const discovery = await run("env", [...words, "discover", `-plugin=${plugin}`, "provider=a"], { cwd: folder });
   assert.equal(existsSync(join(folder, "ran")), false);
   assert.equal(discovery.stdout, "10.0.0.1\n", discovery.stderr);

@@ -1,5 +1,6 @@
 /** `consul build` and `runConsul`, in a project that has installed the npm package. */
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+
+import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { before } from "node:test";
 import { features } from "../../adapters/compose/left-out.ts";
@@ -7,6 +8,7 @@ import { loadBuiltInPlugins } from "../../adapters/compose/presets.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { isOutputOf, Page, stepsOf } from "../support/listings.ts";
 import { installPackage } from "../support/packed.ts";
+import { assertIgnored, plantIn } from "../support/planted-folder.ts";
 import { RunningAgent, root, run, runtimeProgram, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 
@@ -16,6 +18,7 @@ const project = temporaryFolder();
 const server = temporaryFolder();
 const custom = join(server, "custom");
 const minimal = join(server, "minimal");
+const withExternal = join(temporaryFolder(), "bin/consul");
 
 const checkPlugin = `import { definePlugin, parseDuration } from "proconsul/plugin";
 export default definePlugin({
@@ -27,6 +30,16 @@ export default definePlugin({
     addRoute({ path: "/v1/throw", handler() { setTimeout(() => { null.late; }); return new Response(""); } });
   },
 });`;
+
+/** Its library reads a file of its own, and imports an optional package that is not installed. */
+const externalFiles = {
+  "external.mjs": `import { address, optional } from "@me/addon";
+export default { name: "external", discover: ({ load }) => [load ? require(load) : address(optional)] };`,
+  "node_modules/@me/addon/package.json": '{ "main": "main.js" }',
+  "node_modules/@me/addon/main.js": `exports.address = () => require("node:fs").readFileSync(__dirname + "/address", "utf8");
+exports.optional = () => require("not-installed");`,
+  "node_modules/@me/addon/address": "10.0.0.2",
+};
 
 function write(folder: string, files: Readonly<Record<string, string>>): void {
   for (const [name, text] of Object.entries(files)) {
@@ -55,6 +68,7 @@ describe("`consul build` in a project", () => {
     write(project, {
       "inventory.ts": guide.take("inventory.ts"),
       "main.ts": guide.take("main.ts"),
+      ...externalFiles,
       "nothing.mjs": "export default 7",
       "node_modules/echo-check/package.json": '{ "type": "module", "exports": { "import": "./main.js" } }',
       "node_modules/echo-check/main.js": checkPlugin,
@@ -80,13 +94,19 @@ describe("`consul build` in a project", () => {
     }
   });
 
-  it("a program that is compiled without a source map survives an uncaught error of its plugin", async (test) => {
+  it("a program that is compiled without a source map exits at an uncaught error, which may be the agent's", async (test) => {
     await sh("node_modules/.bin/bun build plain.mjs --compile --outfile plain");
-    const agent = await RunningAgent.start({ command: join(project, "plain") });
+    const agent = await RunningAgent.start({ command: join(project, "plain"), args: ["-dev", "-plugin=echo"] });
     test.after(() => agent.stop());
-    await agent.request("GET", "/v1/throw");
-    await Promise.race([agent.said(/left an error uncaught: plugin=echo/), agent.ended()]);
-    assert.equal((await agent.request("GET", "/v1/status/leader")).status, 200);
+    await agent.request("GET", "/v1/throw").catch(() => {}); // it may exit before it responds
+    assert.equal((await agent.ended()).code, 1);
+    assert.doesNotMatch(agent.output, /left an error uncaught/);
+  });
+
+  it("`consul build` names a package that would need the project's directory", async () => {
+    const { code, stderr } = await build(`-with external.mjs -external not-installed -output ${temporaryFolder()}/consul`);
+    assert.equal(code, 0, stderr);
+    assert.deepEqual(stderr.match(/Warning: .*? uses/g), ['Warning: the package "@me/addon" uses']);
   });
 
   const failures: Readonly<Record<string, RegExp>> = {
@@ -98,6 +118,10 @@ describe("`consul build` in a project", () => {
     "-with no-such-plugin": /is neither a file nor an installed package/,
     "-with nothing.mjs": /nothing.mjs: A plugin is either/,
     "-with echo-check -with echo-check": /Two plugins are named "echo"/,
+    "-with external.mjs": /"not-installed".*leave it out with -external NAME/s,
+    "-with external.mjs -external ./lib": /-external takes the name of a package/,
+    "-with external.mjs -external proconsul": /proconsul cannot be external/,
+    "-external pg": /Add a plugin with -with/,
     "-target amiga": /"amiga" is not a target/,
     "-aot -target darwin-arm64": /-aot works only on and for linux-x64/,
     "-with inventory.ts -output inventory.ts": /exists and is not an executable/,
@@ -133,6 +157,9 @@ describe("`consul build` in a project", () => {
       const { stdout, stderr } = await build(`-with ./inventory.ts -with echo-check -output ${custom}`);
       assert.equal(stdout, `${custom}\n`, stderr);
       assert.match(stderr, /^==> Checking .*\n==> Names for the configuration: inventory, echo\n==> Compiling for /);
+
+      const left = await build(`-with external.mjs -external @me/addon -output ${withExternal}`);
+      assert.doesNotMatch(left.stderr, /Warning|failed/);
 
       const built = await build(`${features.map((feature) => `-without ${feature}`).join(" ")} -output ${minimal}`);
       assert.equal(built.code, 0, built.stderr);
@@ -173,6 +200,40 @@ describe("`consul build` in a project", () => {
       await Promise.race([first.said(/left an error uncaught.*echo-check/), first.ended()]);
       const { stdout } = await run(custom, ["plugin", "list", `-http-addr=127.0.0.1:${first.ports.http}`]);
       assert.match(stdout, /\ninventory +running .*\necho +running /, first.output);
+    });
+
+    it("an agent lists a compiled-in plugin that its configuration does not name as off", async (test) => {
+      const agent = await RunningAgent.start({ command: custom });
+      test.after(() => agent.stop());
+      const { stdout } = await run(custom, ["plugin", "list", `-http-addr=127.0.0.1:${agent.ports.http}`]);
+      assert.match(stdout, /\necho +off /);
+      assert.equal((await agent.request("GET", "/v1/throw")).status, 404);
+    });
+
+    it("a custom executable loads the dependencies of a plugin file, and nothing from the working directory", async () => {
+      const folder = temporaryFolder();
+      plantIn(folder);
+      await assertIgnored(folder, custom);
+    });
+
+    it("an executable loads an external package only from a trusted node_modules next to it", async () => {
+      const cwd = temporaryFolder();
+      plantIn(cwd);
+      const discover = async (...keys: string[]) => {
+        const { stdout, stderr } = await run(withExternal, ["discover", "provider=external", ...keys], { cwd });
+        return stdout + stderr;
+      };
+      const directory = dirname(withExternal);
+      for (const folder of [cwd, dirname(directory)]) write(folder, externalFiles);
+      assert.match(await discover(), /Cannot find module "@me\/addon".* Install it in .*bin\/node_modules/);
+
+      write(directory, externalFiles);
+      assert.equal(await discover(), "10.0.0.2\n");
+      for (const name of ["dns-packet", "./planted.cjs", "#a"]) await discover(`load=${name}`);
+      assert.equal(existsSync(join(cwd, "ran")), false);
+
+      chmodSync(join(directory, "node_modules"), 0o777);
+      assert.match(await discover(), /refused, because others may write/);
     });
 
     it("validate, discover and the help of a custom executable know its plugins", async () => {

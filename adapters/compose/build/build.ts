@@ -2,18 +2,26 @@
  * Builds a single executable, for `consul build` and for our own releases. It writes a file that
  * calls `runConsul`, and lets Bun compile that together with the package's dist/.
  */
+
 import { constants, existsSync } from "node:fs";
 import { access, copyFile, mkdir, mkdtemp, open, readFile, rename, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { messageOf } from "../../../core/errors/errors.ts";
 import { toHex } from "../../../core/values/bytes.ts";
 import type { BuildRequest } from "../../../plugins/cli/context.ts";
+import { buildPathWarnings } from "./build-paths.ts";
 import { type Bun, downloadBun, findBun } from "./bun.ts";
 import { signAdHoc } from "./code-signature.ts";
 import { ownTarget, programName, targets } from "./targets.mjs";
 
 /** Bun would read these files in the user's working directory, and run the code that they name. */
-const noAutoload = ["dotenv", "bunfig", "tsconfig", "package-json"].map((kind) => `--no-compile-autoload-${kind}`);
+const noAutoload = ["dotenv", "bunfig", "tsconfig"].map((kind) => `--no-compile-autoload-${kind}`);
+
+/** Bun needs `main` and `exports` of the manifests to load the packages of plugin files. */
+const readManifestsFlag = "--compile-autoload-package-json";
+
+const validPackageName = /^(?:@[\w~-][\w.~-]*\/)?\w[\w.~-]*$/;
 
 /**
  * Plugins loaded from files count as code from disk. Despite `noAutoload`, Bun would resolve them
@@ -46,6 +54,7 @@ export async function buildExecutable(options: BuildOptions): Promise<string> {
   const { target = ownTarget() } = options;
   if (!targets.includes(target)) throw new Error(`"${target}" is not a target. The targets are: ${targets.join(", ")}`);
   if (options.aot && (target !== "linux-x64" || target !== ownTarget())) throw new Error("-aot works only on and for linux-x64");
+  requireValidExternals(options);
 
   const output = resolve(options.output ?? programName("consul", target));
   await requireReplaceable(output);
@@ -67,6 +76,14 @@ export async function buildExecutable(options: BuildOptions): Promise<string> {
   } finally {
     process.off("SIGINT", interrupt).off("SIGTERM", interrupt);
     await rm(scratch, { recursive: true, force: true });
+  }
+}
+
+function requireValidExternals({ externals, plugins }: BuildOptions): void {
+  for (const name of externals) {
+    if (!validPackageName.test(name)) throw new Error(`-external takes the name of a package, such as "pg", and not "${name}"`);
+    if (name === "proconsul") throw new Error("proconsul cannot be external, because plugins must use the executable's own copy");
+    if (plugins.length === 0) throw new Error("-external applies to the dependencies of plugins. Add a plugin with -with");
   }
 }
 
@@ -110,13 +127,14 @@ async function compile(build: Build): Promise<string> {
   for (const name of ["package.json", "tsconfig.json"]) await writeFile(join(scratch, name), "{}");
 
   const files = await Promise.all(build.plugins.map((plugin) => resolvePlugin(build, plugin)));
-  const loaders = files.map((file) => `() => import(${JSON.stringify(file)})`);
-  const optionsCode = `{ plugins: [${loaders.join(", ")}], without: ${JSON.stringify(without)} }`;
+  const imports = files.map((file) => `import(${JSON.stringify(file)})`);
+  const optionsCode = (loaders: readonly string[]) => `{ plugins: [${loaders.join(", ")}], without: ${JSON.stringify(without)} }`;
 
   if (files.length > 0) {
     onProgress(`Checking ${build.plugins.join(", ")}`);
+    const loaders = imports.map((code) => `() => ${code}`);
     const check = `import { checkBuild, createRuntime } from ${JSON.stringify(join(dist, "build-check.mjs"))};
-await checkBuild(createRuntime(), ${optionsCode}, ${JSON.stringify(build.plugins)});`;
+await checkBuild(createRuntime(), ${optionsCode(loaders)}, ${JSON.stringify(build.plugins)});`;
     await writeFile(join(scratch, "check.mjs"), check);
     const report = await bun.run(["--no-install", "check.mjs"], runOptions);
     // The plugins may have printed lines of their own before.
@@ -131,18 +149,30 @@ await checkBuild(createRuntime(), ${optionsCode}, ${JSON.stringify(build.plugins
   }
 
   onProgress(`Compiling for ${target} with Bun ${bun.version}`);
+  const confine = `(await import(${JSON.stringify(join(dist, "externals.mjs"))})).confineImports()`;
+  const confinedLoaders = imports.map((code) => `async () => { await ${confine}; return ${code}; }`);
   const main = `import { runConsul } from ${JSON.stringify(join(dist, "cli-bun.mjs"))};
-await runConsul(${optionsCode});`;
+await runConsul(${optionsCode(confinedLoaders)});`;
   await writeFile(join(scratch, "consul.mjs"), main);
   const executable = join(scratch, programName("consul", target));
-  await bun.run(["build", "consul.mjs", `--outfile=${executable}`, ...compilerFlags(build), ...targetFlags], runOptions);
+  const flags = [`--outfile=${executable}`, ...compilerFlags(build), ...targetFlags];
+  await bun.run(["build", "consul.mjs", ...flags], runOptions).catch(withExternalAdvice);
+
+  const warnings = files.length > 0 ? buildPathWarnings(await readFile(executable, "latin1")) : [];
+  for (const warning of warnings) onProgress(warning);
 
   // Bun signs only for Apple silicon. For Intel it leaves the signature of its own program.
   if (target === "darwin-x64") await writeFile(executable, signAdHoc(await readFile(executable)));
   return executable;
 }
 
-function compilerFlags({ aot, without }: Build): readonly string[] {
+function withExternalAdvice(cause: unknown): never {
+  const message = messageOf(cause);
+  if (!message.includes("Could not resolve")) throw cause;
+  throw new Error(`${message}\n\nIf your plugin does not need a missing package, leave it out with -external NAME`, { cause });
+}
+
+function compilerFlags({ aot, without, externals }: Build): readonly string[] {
   const buildFlags = without.map((feature) => `PROCONSUL_WITHOUT_${feature.toUpperCase().replaceAll("-", "_")}`);
   return [
     "--compile",
@@ -153,6 +183,8 @@ function compilerFlags({ aot, without }: Build): readonly string[] {
     // With a source map, stack traces distinguish plugin files from the files in dist/.
     "--sourcemap",
     ...noAutoload,
+    readManifestsFlag,
+    ...externals.map((name) => `--external=${name}`),
     ...buildFlags.map((name) => `--define=globalThis.${name}=true`),
   ];
 }

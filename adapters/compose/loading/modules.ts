@@ -1,9 +1,11 @@
 /** Finds and imports modules. The compiler is large, so a plain module is loaded without it. */
+
 import { lstat, readFile, stat } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { PluginEntry } from "../../../core/config/plugins.ts";
 import { exportedPlugin } from "../../plugin/parse.ts";
+import { packageNameOf } from "./package-name.ts";
 import { trustedPath } from "./trust.ts";
 import { stackFilesOf } from "./uncaught.ts";
 
@@ -44,8 +46,7 @@ async function findInDirectory(directory: string): Promise<string> {
 
 /** Returns the paths that determine which file a package name resolves to. */
 function lookupPathsOf(module: string, folder: string): readonly string[] {
-  const name = /^(?:@[^/]*\/)?[^/]*/.exec(module)?.[0] ?? module;
-  const installed = join(folder, "node_modules", name);
+  const installed = join(folder, "node_modules", packageNameOf(module));
   const here = [join(folder, "package.json"), join(folder, "node_modules"), installed, join(installed, "package.json")];
   return dirname(folder) === folder ? here : [...here, ...lookupPathsOf(module, dirname(folder))];
 }

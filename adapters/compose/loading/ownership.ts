@@ -2,12 +2,13 @@
  * Finds out which plugin a file in a stack trace belongs to. This is an estimate from the text of
  * the imports. It only decides under which name an error is reported.
  */
+
 import { readFile } from "node:fs/promises";
 import { dirname, join, resolve, sep } from "node:path";
+import { packageNameOf } from "./package-name.ts";
 
 const filesMax = 500;
 const importSpecifier = /\b(?:from|import|require)[\s(]*["']([^"'\n]+)["']/g;
-const packageName = /^(?:@[^/]+\/)?[^/]+/;
 
 /** Returns a test for the files that `mainFile` imports, directly or through its other files. */
 export async function filesImportedBy(mainFile: string): Promise<(file: string) => boolean> {
@@ -35,5 +36,5 @@ function candidatesFor(path: string): readonly string[] {
 }
 
 function folderOfPackage(specifier: string): string {
-  return join(sep, "node_modules", packageName.exec(specifier)?.[0] ?? specifier, sep);
+  return join(sep, "node_modules", packageNameOf(specifier), sep);
 }

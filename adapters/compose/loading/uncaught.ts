@@ -1,15 +1,17 @@
 /**
  * Catches errors from a plugin's own timers, sockets and unawaited promises, which would otherwise
  * exit the process. An error in the agent's own code still exits it, because the agent's state is
- * then unknown. The stack trace tells the two apart. AsyncLocalStorage cannot, because a plugin's
- * context would propagate to every Raft timer that one of its writes sets.
+ * then unknown.
+ *
+ * The stack trace tells the two apart. AsyncLocalStorage cannot, because a plugin's context would
+ * propagate to every Raft timer that one of its writes sets. A plugin is blamed only on evidence.
  */
-import { basename, dirname, normalize } from "node:path";
+import { dirname, normalize } from "node:path";
 import { fileURLToPath } from "node:url";
-import { AgentError } from "../../../core/errors/errors.ts";
+import { AgentError, unreachable } from "../../../core/errors/errors.ts";
 import type { Runtime } from "../../../core/ports/mod.ts";
 import { ConsulError } from "../../client/errors.ts";
-import { ownerOfError, StatusTracker } from "../../plugin/support/status.ts";
+import { ErrorLog, ownerOfError, type StatusTracker } from "../../plugin/support/status.ts";
 import { filesImportedBy } from "./ownership.ts";
 
 /** With the default of 10, the plugin's frame could be cut off below those of the agent. */
@@ -17,6 +19,9 @@ const stackFramesMin = 50;
 
 /** The messages of `assert` and `unreachable`. */
 const failedAssertion = /^(?:assertion failed|unreachable): /;
+const frameWithFile = /^\s+at (?:async )?(?:.*? \()?(.+?):\d+(?::\d+)?\)?$/gm;
+const fileOfRuntime = /^(?:node:|ext:|internal:|native$|unknown$)/;
+const sourceDirectory = /^(?:core|adapters|plugins|node_modules)[\\/]/;
 
 /** Registers the plugins that may leave an error uncaught. */
 export interface UncaughtErrors {
@@ -26,36 +31,45 @@ export interface UncaughtErrors {
   addObject(status: StatusTracker): void;
 }
 
+interface KnownPlugin {
+  readonly status: StatusTracker;
+  owns(file: string): boolean;
+}
+
+type Origin =
+  | { readonly kind: "agent" }
+  /** It is one of these plugins. */
+  | { readonly kind: "plugin"; readonly suspects: readonly StatusTracker[] }
+  | { readonly kind: "unknown" };
+
 /** Installs the process-wide error handlers. */
 export function catchUncaught(runtime: Runtime): UncaughtErrors {
-  const thisFile = stackFilesOf(new Error("here"))[0] ?? "";
-  const plugins: { readonly status: StatusTracker; readonly owns: (file: string) => boolean }[] = [];
-  let sharesFilesWithPlugins = false;
-  const unattributed = new StatusTracker({ name: "", source: "" }, runtime);
-
-  /** A file that several plugins import is not attributed to any of them. */
-  function ownerOf(files: readonly string[]): StatusTracker | undefined {
-    for (const file of files) {
-      const owners = plugins.filter(({ owns }) => owns(normalize(file)));
-      if (owners.length === 1) return owners[0]?.status;
-    }
-    return undefined;
-  }
+  const [thisFile = ""] = stackFilesOf(new Error("here"));
+  const plugins: KnownPlugin[] = [];
+  const log = new ErrorLog(runtime.logger);
 
   function onUncaught(error: unknown): void {
-    const files = stackFilesOf(error);
-    const owner = ownerOfError(error) ?? ownerOf(files);
-    const hasOnlyAgentFrames = files.length > 0 && files.every((file) => isAgentFile(file, thisFile));
-    const isOfAgent = hasOnlyAgentFrames && (!sharesFilesWithPlugins || failedAssertion.test(Object(error).message));
-    if (owner === undefined && isOfAgent && !isExpectedRejection(error)) {
-      console.error((error as Error).stack);
-      process.exit(1);
+    const origin = originOf(error, plugins, (file) => isAgentFile(file, thisFile));
+    switch (origin.kind) {
+      case "agent":
+        console.error((error as Error).stack);
+        process.exit(1);
+        break;
+      case "plugin":
+        blame(origin.suspects, error);
+        break;
+      case "unknown":
+        log.write("Uncaught error of unknown origin", {}, error);
+        break;
+      default:
+        unreachable(origin);
     }
+  }
 
-    const statuses = plugins.map(({ status }) => status);
-    const onlyPlugin = statuses.length === 1 ? statuses[0] : undefined;
-    unattributed.name = statuses.map(({ name }) => name).join(" or ");
-    (owner ?? onlyPlugin ?? unattributed).reportError("left an error uncaught", error);
+  function blame(suspects: readonly StatusTracker[], error: unknown): void {
+    const names = suspects.map(({ name }) => name).join(" or ");
+    if (suspects.length === 1) suspects[0]?.reportError("left an error uncaught", error);
+    else log.write("Plugin left an error uncaught", { plugin: names }, error);
   }
 
   Error.stackTraceLimit = Math.max(Error.stackTraceLimit, stackFramesMin);
@@ -68,36 +82,67 @@ export function catchUncaught(runtime: Runtime): UncaughtErrors {
     },
     addObject(status) {
       plugins.push({ status, owns: () => false });
-      // In a bundle without a source map, the frames of the plugin look like those of the agent.
-      sharesFilesWithPlugins = !thisFile.endsWith(".ts") && basename(dirname(thisFile)) !== "chunks";
     },
   };
 }
 
 /**
- * The agent creates these errors as the result of a call, which a plugin may have forgotten to
- * await. An AbortError is the reason of an aborted signal. A SyntaxError comes from `entry.json()`,
- * where Bun's tail calls can remove the plugin's frame.
+ * In a bundle without a source map, the frames of a compiled-in plugin look like those of the
+ * agent. Its errors then count as the agent's, because it is safer to exit.
  */
-function isExpectedRejection(error: unknown): boolean {
-  return (
-    error instanceof AgentError || error instanceof ConsulError || ["AbortError", "SyntaxError"].includes(Object(error).name)
-  );
+function originOf(error: unknown, plugins: readonly KnownPlugin[], isOfAgent: (file: string) => boolean): Origin {
+  const files = stackFilesOf(error);
+  const isThrownInAgent = files[0] !== undefined && isOfAgent(files[0]);
+  if (isThrownInAgent && failedAssertion.test(Object(error).message)) return { kind: "agent" };
+
+  // A plugin may import a library of which the agent has a copy of its own.
+  const isAgentLibrary = (file: string) => isOfAgent(file) && file.includes("node_modules");
+  const otherFiles = files.filter((file) => !isAgentLibrary(file));
+  const owner = ownerOfError(error) ?? ownerOfFiles(otherFiles, plugins);
+  if (owner !== undefined) return { kind: "plugin", suspects: [owner] };
+
+  // The agent itself does not use the client.
+  const isOfSomePlugin = error instanceof ConsulError || !files.every(isOfAgent);
+  if (isOfSomePlugin) return { kind: "plugin", suspects: plugins.map(({ status }) => status) };
+
+  // A socket's error, or a value that is not an Error, has no frames.
+  if (files.length === 0 || isResultOfCall(error)) return { kind: "unknown" };
+  return { kind: "agent" };
+}
+
+/** Returns the owner of the innermost file that only one plugin imports. */
+function ownerOfFiles(files: readonly string[], plugins: readonly KnownPlugin[]): StatusTracker | undefined {
+  for (const file of files) {
+    const owners = plugins.filter(({ owns }) => owns(normalize(file)));
+    if (owners.length === 1) return owners[0]?.status;
+  }
+  return undefined;
+}
+
+/**
+ * The agent creates these errors as the result of a call, which it or a plugin has not awaited. An
+ * AbortError is the reason of an aborted signal. A SyntaxError comes from `entry.json()`, where
+ * Bun's tail calls can remove the plugin's frame.
+ */
+function isResultOfCall(error: unknown): boolean {
+  const { name } = Object(error);
+  return error instanceof AgentError || name === "AbortError" || name === "SyntaxError";
 }
 
 /** A stack lists the bundle's chunks, which share a directory, or with source maps the sources. */
 function isAgentFile(file: string, thisFile: string): boolean {
   if (!thisFile.endsWith(".ts")) return dirname(file) === dirname(thisFile);
+
   const root = thisFile.slice(0, thisFile.lastIndexOf("adapters"));
-  return file.startsWith(root) && /^(?:core|adapters|plugins|node_modules)[\\/]/.test(file.slice(root.length));
+  return file.startsWith(root) && sourceDirectory.test(file.slice(root.length));
 }
 
 /** The files in the stack, innermost first, without the runtime's own. */
 export function stackFilesOf(error: unknown): readonly string[] {
   try {
-    return [...((error as Error).stack ?? "").matchAll(/^\s+at (?:async )?(?:.*? \()?(.+?):\d+(?::\d+)?\)?$/gm)]
-      .map(([, file = ""]) => (file.startsWith("file:") ? fileURLToPath(file) : file))
-      .filter((file) => !/^(?:node:|ext:|internal:|native$|unknown$)/.test(file));
+    const frames = ((error as Error).stack ?? "").matchAll(frameWithFile);
+    const files = Array.from(frames, ([, file = ""]) => (file.startsWith("file:") ? fileURLToPath(file) : file));
+    return files.filter((file) => !fileOfRuntime.test(file));
   } catch {
     return []; // a plugin may throw any value
   }

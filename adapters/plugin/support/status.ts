@@ -1,7 +1,7 @@
 /** Records the state and the errors of one plugin, and logs those errors. */
 import type { PluginState, PluginStatus } from "../../../core/api/plugins.ts";
 import { AgentError, isError, messageOf } from "../../../core/errors/errors.ts";
-import type { Runtime } from "../../../core/ports/mod.ts";
+import type { Logger, Runtime } from "../../../core/ports/mod.ts";
 import { oneLine } from "../../../core/values/one-line.ts";
 import { ConsulError } from "../../client/errors.ts";
 
@@ -25,7 +25,7 @@ export class StatusTracker {
   isRequired = false;
   readonly source: string;
   readonly #runtime: Pick<Runtime, "clock" | "logger">;
-  readonly #countsByReason = new Map<string, number>();
+  readonly #log: ErrorLog;
   #errorCount = 0;
   #lastError: PluginStatus["lastError"];
 
@@ -33,6 +33,7 @@ export class StatusTracker {
     this.name = name;
     this.source = source;
     this.#runtime = runtime;
+    this.#log = new ErrorLog(runtime.logger);
   }
 
   /**
@@ -40,20 +41,8 @@ export class StatusTracker {
    * their reason, so it must not contain text that a client chooses.
    */
   reportError(reason: string, error: unknown): void {
-    const { logger } = this.#runtime;
-    const description = describeThrown(error);
-    this.recordError(reason, description);
-
-    const times = (this.#countsByReason.get(reason) ?? 0) + 1;
-    this.#countsByReason.set(reason, times);
-    const shouldLog = times <= errorsLoggedInFull || Number.isInteger(Math.log2(times));
-    if (!shouldLog) return;
-    logger.child("agent").log("error", `Plugin ${reason}`, {
-      plugin: this.name,
-      error: description,
-      ...(times > 1 && { times }),
-      ...locationOf(error),
-    });
+    this.recordError(reason, describeThrown(error));
+    this.#log.write(`Plugin ${reason}`, { plugin: this.name }, error);
   }
 
   /** Like {@link reportError}, for an error that has already been logged. */
@@ -91,6 +80,30 @@ export class StatusTracker {
   current(): PluginStatus {
     const { name, source, state, isRequired } = this;
     return { name, source, state, isRequired, errorCount: this.#errorCount, lastError: this.#lastError };
+  }
+}
+
+/** Logs errors, but less and less often those that keep occurring. */
+export class ErrorLog {
+  readonly #logger: Logger;
+  readonly #countsByMessage = new Map<string, number>();
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  write(message: string, fields: { readonly plugin?: string }, error: unknown): void {
+    const times = (this.#countsByMessage.get(message) ?? 0) + 1;
+    this.#countsByMessage.set(message, times);
+    const shouldLog = times <= errorsLoggedInFull || Number.isInteger(Math.log2(times));
+    if (!shouldLog) return;
+
+    this.#logger.child("agent").log("error", message, {
+      ...fields,
+      error: describeThrown(error),
+      ...(times > 1 && { times }),
+      ...locationOf(error),
+    });
   }
 }
 

@@ -16,6 +16,10 @@ The plugins are imported to check them, which runs their code. The command print
   flags: {
     with: listFlag("A plugin to compile in: a JavaScript or TypeScript file, or an installed package. Repeatable.", "plugin"),
     without: listFlag("A built-in feature to leave out, such as ui, dns, connect or exec. Repeatable.", "feature"),
+    external: listFlag(
+      "A package that is not compiled in, but loaded from node_modules next to the executable. Repeatable.",
+      "package",
+    ),
     target: textFlag("The machine to build for, such as linux-arm64, darwin-arm64 or windows-x64. Default: this one.", "os-cpu"),
     output: textFlag("The file to write or replace. Default: consul, or consul.exe for Windows.", "path"),
     aot: switchFlag("Compile to machine code, which needs less memory. Experimental in Bun, and only for this machine."),
@@ -27,6 +31,7 @@ The plugins are imported to check them, which runs their code. The command print
     const building = context.buildExecutable({
       plugins: flags.with,
       without: flags.without,
+      externals: flags.external,
       target: flags.target || undefined,
       output: flags.output || undefined,
       aot: flags.aot,

@@ -12,7 +12,8 @@ export const command = defineCommand({
   usage: "consul plugin list [options]",
   description: `
 Lists the plugins of a running agent with their state and last error: yours first, then the built-in ones. A plugin is "failed"
-if its import, setup or start has failed. After other errors it keeps running. With ACLs, the token needs agent:read.`,
+if its import, setup or start has failed. After other errors it keeps running. A compiled-in plugin is "off" if the configuration
+does not name it. With ACLs, the token needs agent:read.`,
   examples: [{ purpose: "See whether a plugin runs, or why it does not", line: "consul plugin list" }],
   flags: {
     format: { kind: "string", initial: "pretty", placeholder: "pretty|json", help: "A table, or JSON as in the HTTP API." },

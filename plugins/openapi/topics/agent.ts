@@ -83,8 +83,8 @@ const callers = object({
 const plugin = object({
   Name: [string, "The plugin's name, or the path of a module that could not be loaded."],
   State: [
-    stringEnum("starting", "running", "failed", "stopped"),
-    "A plugin has failed if its import, `setup` or `start` has. After other errors it keeps running.",
+    stringEnum("starting", "running", "failed", "stopped", "off"),
+    "A plugin has failed if its import, `setup` or `start` has. After other errors it keeps running. A compiled-in plugin is off if the configuration does not name it.",
   ],
   Required: [boolean, "Whether the agent refuses to run without it."],
   Source: [string, "The path of its module, `built-in`, or `program` for an object of an embedding program."],

@@ -70,6 +70,30 @@ describe("the plugins that a configuration needs", () => {
     await assert.rejects(preparePlugins(misspelt), { code: "config-invalid", message: /^no file\. .*the plugin's name: a, b$/ });
     await assert.rejects(preparePlugins({ ...misspelt, plugins: [] }), { message: "no file" });
   });
+
+  it("a compiled-in plugin is off unless it is named or required, but its providers stay available", async () => {
+    const setUp: string[] = [];
+    const plugin = (name: string): Plugin => ({ name, setup: () => void setUp.push(name) });
+    const off = {
+      ...plugin("off"),
+      config: { parse: () => assert.fail("parsed") },
+      providers: [{ name: "p", discover: () => [] }],
+    };
+    const { plugins } = await preparePlugins({
+      runtime,
+      areObjectsOptIn: true,
+      plugins: [off, plugin("named"), { ...plugin("required"), required: true }, { name: "without setup" }],
+      entries: [{ module: "named" }],
+      loadModules: () => assert.fail("no module is named"),
+      applyOverrides: (all) => all,
+    });
+    const states = plugins.map((each) => `${each.status?.().name}: ${each.status?.().state}`);
+    assert.deepEqual(states, ["named: starting", "required: starting", "without setup: starting", "off: off"]);
+
+    const providers: string[] = [];
+    await plugins.at(-1)?.setup({ extend: (_: unknown, { name }: { name: string }) => providers.push(name) } as never);
+    assert.deepEqual([providers, setUp], [["p"], []]);
+  });
 });
 
 describe("consul validate with plugins", () => {
@@ -85,7 +109,10 @@ describe("consul validate with plugins", () => {
     },
   };
   const validate = async (settings: object, plugin = probe) =>
-    validatePlugins(await configOf(settings), runtime, { plugins: [plugin], without: [] });
+    validatePlugins({ ...(await configOf(settings)), plugins: [{ module: plugin.name }] }, runtime, {
+      plugins: [plugin],
+      without: [],
+    });
   const check = (more: object) => ({
     check: { id: "c", name: "c", type: "probe", interval: "1s", settings: { port: 1 }, ...more },
   });

@@ -55,7 +55,7 @@ async function agentWith(modules: Readonly<Record<string, string>>, objects: rea
   let blamed: unknown;
   const logger: Logger = {
     log(_level, _message, fields) {
-      blamed = fields?.["plugin"];
+      blamed = fields?.["plugin"] ?? "nobody";
     },
     enabled: () => true,
     child: () => logger,
@@ -81,21 +81,32 @@ describe("uncaught errors", () => {
     assert.equal(frames, 50);
   });
 
-  it("an error in the agent's own code exits the process, unless it is the result of a call", async () => {
+  it("an error in the agent's own code exits the process, and one of unknown origin is blamed on nobody", async () => {
     const { outcomeOf, statuses } = await agentWith({ a: "/a.mjs" });
     assert.equal(outcomeOf(thrownIn([agentFile, "node:internal/timers"])), "exit");
     const abort = Object.assign(new Error("x"), { name: "AbortError" });
-    const results = [new AgentError("timeout", { message: "x" }), new ConsulError("closed", "x"), abort, new SyntaxError("x")];
-    const before = statuses[0]!.current().errorCount;
-    for (const error of [...results.map((result) => thrownIn([agentFile], result)), "text", null])
-      assert.equal(outcomeOf(error), "a");
-    assert.equal(statuses[0]!.current().errorCount, before + 6);
+    const results = [new AgentError("timeout", { message: "x" }), abort, new SyntaxError("x")];
+    for (const error of [...results.map((result) => thrownIn([agentFile], result)), thrownIn(["node:net"]), "text", null])
+      assert.equal(outcomeOf(error), "nobody");
+    assert.equal(statuses[0]!.current().errorCount, 0);
   });
 
-  it("a failed assertion of the agent exits a program with compiled-in plugins", async () => {
+  it("an uncaught error of the client is that of a plugin", async () => {
+    const { outcomeOf } = await agentWith({ a: "/a.mjs" });
+    assert.equal(outcomeOf(thrownIn([agentFile], new ConsulError("closed", "x"))), "a");
+  });
+
+  it("an error in the agent's copy of a library exits the process, although a plugin imports that library", async () => {
+    await using files = pluginFiles({ "a.mjs": 'import "hono"' });
+    const { outcomeOf } = await agentWith({ a: files.at("a.mjs") });
+    assert.equal(outcomeOf(thrownIn([agentFile, "/app/node_modules/hono/hono.js"])), "exit");
+    assert.equal(outcomeOf(thrownIn([files.at("node_modules/hono/hono.js")])), "a");
+  });
+
+  it("a failed assertion of the agent exits the process, even if a plugin has called that code", async () => {
     const { outcomeOf } = await agentWith({}, ["own"]);
     for (const message of ["assertion failed: x", "unreachable: x"])
-      assert.equal(outcomeOf(thrownIn([agentFile], new Error(message))), "exit");
+      assert.equal(outcomeOf(thrownIn([agentFile, "/own.ts"], new Error(message))), "exit");
   });
 
   for (const [program, ownFile, file, expected] of [
@@ -105,7 +116,7 @@ describe("uncaught errors", () => {
     ["with source maps", sources, "/own/core/a.ts", "own"],
     ["in chunks", "/app/chunks/a.js", "/app/chunks/b.js", "exit"],
     ["in chunks", "/app/chunks/a.js", "/app/main.js", "own"],
-    ["in one bundle with its plugin", "/app/main.js", "/app/main.js", "own"],
+    ["in one bundle with its plugin", "/app/main.js", "/app/main.js", "exit"],
   ] as const)
     it(`a program ${program} ${expected === "exit" ? "exits" : "blames its plugin"} for an uncaught error in ${file}`, async () => {
       const { outcomeOf } = await agentWith({}, ["own"], ownFile);

@@ -7,7 +7,7 @@ import { t } from "./messages.ts";
 
 interface Plugin {
   readonly Name: string;
-  readonly State: "starting" | "running" | "failed" | "stopped";
+  readonly State: "starting" | "running" | "failed" | "stopped" | "off";
   readonly Required: boolean;
   readonly Source: string;
   readonly ErrorCount: number;
@@ -61,5 +61,6 @@ function PluginRow({ plugin }: { plugin: Plugin }) {
 
 function healthOf({ State, LastError }: Plugin): "ok" | "warn" | "crit" {
   if (State === "failed") return "crit";
-  return State === "running" && !LastError ? "ok" : "warn";
+  const isAsIntended = State === "running" || State === "off";
+  return isAsIntended && !LastError ? "ok" : "warn";
 }
