@@ -69,7 +69,7 @@ function remove(plugin: string): void {
   for (const list of lists) {
     const text = readFileSync(join(copy, list), "utf8");
     const imports = text.matchAll(new RegExp(`^import \\{(.*)\\} from ".*/plugins/${plugin}/`, "gm"));
-    const names = [...imports].flatMap(([, names = ""]) => names.match(/\w+/g) ?? []);
+    const names = [...imports].flatMap(([, names = ""]) => names.trim().split(/, | as /));
     const mentionsPlugin = (line: string) =>
       line.includes(`/plugins/${plugin}/`) || line.split(/\W+/).some((word) => names.includes(word));
     const kept = text.split("\n").filter((line) => !mentionsPlugin(line));
