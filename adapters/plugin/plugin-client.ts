@@ -3,13 +3,13 @@
  * agent has found a server or a leader. So this client repeats requests that came too early.
  */
 
-import { aclNotBootstrappedError, unknownTokenError } from "../../core/acl/denial.ts";
-import { dialPrefix, noKnownServersMessage, noLeader } from "../../core/errors/errors.ts";
+import { isAclNotBootstrappedError, isUncheckedTokenError, isUnknownTokenError } from "../../core/acl/denial.ts";
+import { type ErrorCode, hasErrorCode } from "../../core/errors/errors.ts";
 import { Backoff } from "../../core/limits/backoff.ts";
 import { pause } from "../../core/ports/clock.ts";
+import { errorFromText } from "../../core/rpc/error-text.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { anyCancel } from "../../plugins/http/request.ts";
-import { notRunningMessage } from "../../plugins/http/route.ts";
 import { ConsulError } from "../client/errors.ts";
 import type { Interceptor } from "../client/transport.ts";
 import { createInProcessClient, disconnectedError, type InProcessClient } from "./support/client.ts";
@@ -23,16 +23,13 @@ const clusterWaitMax: Millis = 10_000;
 const pendingCallsMax = 4096;
 
 /** After these errors a request has certainly had no effect, so even a write can be repeated. */
-const noClusterMessages = [
-  notRunningMessage,
-  noKnownServersMessage,
-  noLeader().message,
-  dialPrefix,
-  aclNotBootstrappedError().message,
-];
-/** A session needs a healthy node, which the leader registers shortly after the agent joins. */
-const nodeNotRegistered = /Missing node registration|Missing check 'serfHealth'|Check 'serfHealth' is in critical state/;
-const quotedText = /"(?:[^"\\]|\\.)*"/g;
+const noClusterCodes: readonly ErrorCode[] = ["no-servers", "no-leader", "unreachable"];
+/**
+ * A session needs a healthy node, which the leader registers shortly after the agent joins. The
+ * catalog's rejections have no codes. A key or name that an error quotes does not count.
+ */
+const nodeNotRegistered =
+  /^[^"]*(?:Missing node registration|Missing check 'serfHealth'|Check 'serfHealth' is in critical state)/;
 
 export function createPluginClient(scope: PluginScope, token: string, isInSetup: () => boolean): InProcessClient {
   const { internals, status, stopping } = scope;
@@ -98,12 +95,13 @@ export function createPluginClient(scope: PluginScope, token: string, isInSetup:
 }
 
 function isTooEarly(error: ConsulError): boolean {
-  // An error can quote a key or a name, which may contain any of these messages.
-  const message = error.message.replace(quotedText, "");
-  return noClusterMessages.some((text) => message.includes(text)) || nodeNotRegistered.test(message);
+  const isApiDown = hasErrorCode(error.cause, "closed");
+  const isClusterDown = noClusterCodes.includes(errorFromText(error.message).code);
+  const areAclsNotReady = isAclNotBootstrappedError(error) || (error.status === 403 && isUncheckedTokenError(error));
+  return isApiDown || isClusterDown || areAclsNotReady || nodeNotRegistered.test(error.message);
 }
 
 /** The routes below /v1/acl/ have the same text if the token that they look up is missing. */
-function isUnknownToken({ status, message }: ConsulError): boolean {
-  return status === 403 && message.endsWith(unknownTokenError().message) && !message.includes("/v1/acl/");
+function isUnknownToken(error: ConsulError): boolean {
+  return error.status === 403 && isUnknownTokenError(error) && !error.message.includes("/v1/acl/");
 }

@@ -41,13 +41,7 @@ export class WarningReporter {
     const countLike = ({ code, severity }: Warning): number =>
       current.filter((other) => other.code === code && other.severity === severity).length;
 
-    for (const warning of previous) {
-      if (countLike(warning) > 0) continue;
-      // Sinks such as statsd keep the last value of a gauge that is no longer sent.
-      const gauge = gaugeOf(warning);
-      gauge.set(0);
-      gauge.remove?.();
-    }
+    for (const warning of previous) if (countLike(warning) === 0) gaugeOf(warning).remove?.(0);
     for (const warning of current) gaugeOf(warning).set(countLike(warning));
   }
 }

@@ -16,7 +16,7 @@ import { decodeQueryMeta, encodeQueryMeta } from "../endpoints/wire/query-option
 import { AgentError, messageOf, rejected } from "../errors/errors.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { ByteStream } from "../ports/streams.ts";
-import { errorFromText } from "../rpc/client.ts";
+import { errorFromText } from "../rpc/error-text.ts";
 import { firstByte } from "../rpc/first-byte.ts";
 import type { RpcObserver } from "../rpc/server.ts";
 import { transferStallMax } from "../time/transfer.ts";

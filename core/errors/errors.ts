@@ -23,6 +23,8 @@ export type ErrorCode =
   | "no-leader" //            "No cluster leader"; HTTP 500
   | "leadership-lost" //      a write that the next leader may or may not commit; HTTP 500
   | "no-datacenter" //        "No path to datacenter"; HTTP 500
+  | "no-servers" //           "No known Consul servers"; HTTP 500
+  | "unreachable" //          a server cannot reach the datacenter or server that was asked; HTTP 500
   | "config-invalid" //       a configuration file or flag is wrong
   | "address-in-use"
   | "exhausted" //            this machine has no file descriptors or memory to spare at the moment
@@ -37,6 +39,17 @@ export type ErrorCode =
   | "closed";
 
 /** The second argument of the constructor of {@link AgentError}. */
+/**
+ * Refines a code where that decides about a retry.
+ *
+ * @unstable
+ */
+export type ErrorSubcode =
+  | "not-sent" //        the call has not reached a server that could carry it out
+  | "call-deadline" //   one call has timed out, and not its connection
+  | "retry-elsewhere" // a server's `request_limits` have refused a call that another may accept
+  | "retry-later"; //    the leader's `request_limits` have refused a write
+
 export interface AgentErrorOptions {
   /**
    * A sentence that says what could not be done, why, and what the reader can do. Where clients
@@ -45,6 +58,8 @@ export interface AgentErrorOptions {
   readonly message: string;
   /** The error that led to this one. */
   readonly cause?: unknown;
+  /** @unstable */
+  readonly subcode?: ErrorSubcode | undefined;
 }
 
 /**
@@ -54,12 +69,15 @@ export interface AgentErrorOptions {
 export class AgentError extends Error {
   /** Identifies the kind of failure, such as "timeout" or "permission-denied". */
   readonly code: ErrorCode;
+  /** @unstable */
+  readonly subcode: ErrorSubcode | undefined;
 
   /** `options.message` and `options.cause` become the standard properties of the error. */
   constructor(code: ErrorCode, options: AgentErrorOptions) {
     super(options.message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = "AgentError";
     this.code = code;
+    this.subcode = options.subcode;
   }
 }
 
@@ -68,6 +86,10 @@ brandClass(AgentError, "proconsul.AgentError");
 /** Whether something that was thrown is an {@link AgentError} with this code. */
 export function hasErrorCode(error: unknown, code: ErrorCode): boolean {
   return error instanceof AgentError && error.code === code;
+}
+
+export function hasSubcode(error: unknown, subcode: ErrorSubcode): boolean {
+  return error instanceof AgentError && error.subcode === subcode;
 }
 
 /** A request was understood and refused. */
@@ -164,13 +186,20 @@ export const noKnownServersMessage = "No known Consul servers";
 export const dialPrefix = "rpc error getting client: ";
 /** Begins the error of a server that cannot connect to the leader, or to a majority. */
 export const isolationPrefix = `${dialPrefix}no connection to the server `;
+/** Consul's text when a server reaches no server of the datacenter that was asked. */
+export const remoteOutageMessage = "Remote DC has no server currently reachable";
 
-const outageCodes: readonly ErrorCode[] = ["connection-closed", "connection-refused", "no-leader", "timeout"];
+/** The error of a call that could not be sent. `code` says why. */
+export function notSentError(code: ErrorCode, reason: string, cause?: unknown): AgentError {
+  return new AgentError(code, { message: dialPrefix + reason, cause, subcode: "not-sent" });
+}
+
+const outageCodes: readonly ErrorCode[] = ["connection-closed", "connection-refused", "no-leader", "no-servers", "timeout"];
 
 /** Whether a call has failed because no server could answer it, and not because one refused it. */
 export function isServerOutageError(error: unknown): boolean {
   if (!(error instanceof AgentError)) return false;
-  return outageCodes.includes(error.code) || error.message === noKnownServersMessage || error.message.startsWith(dialPrefix);
+  return outageCodes.includes(error.code) || error.subcode === "not-sent";
 }
 
 /** Consul's text for the code `leadership-lost`. */

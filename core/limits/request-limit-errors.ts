@@ -1,8 +1,5 @@
-/**
- * The errors of a server's `limits.request_limits`. RPC carries only the text of an error, so
- * Consul's agents and ours recognize these two by it.
- */
-import { AgentError } from "../errors/errors.ts";
+/** The errors of a server's `limits.request_limits`. Consul's agents recognize their texts. */
+import { AgentError, hasSubcode } from "../errors/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { BackoffRange } from "./backoff.ts";
 import type { RefusalLog } from "./refusal-log.ts";
@@ -10,24 +7,24 @@ import type { RefusalLog } from "./refusal-log.ts";
 export const retryElsewhereMessage = "rate limit exceeded, try again later or against a different server";
 export const retryLaterMessage = "rate limit exceeded for operation that can only be performed by the leader, try again later";
 
+export function requestLimitError(subcode: "retry-elsewhere" | "retry-later"): AgentError {
+  const message = subcode === "retry-later" ? retryLaterMessage : retryElsewhereMessage;
+  return new AgentError("rate-limited", { message, subcode });
+}
+
 /** Whether a server has refused a request that another server may accept. */
 export function isRetryElsewhereError(error: unknown): boolean {
-  return isRateLimited(error, retryElsewhereMessage);
+  return hasSubcode(error, "retry-elsewhere");
 }
 
 /** Whether the leader has refused a write, so that no other server can help. */
 export function isRetryLaterError(error: unknown): boolean {
-  return isRateLimited(error, retryLaterMessage);
+  return hasSubcode(error, "retry-later");
 }
 
 /** The server logs these errors at a limited rate, so callers should not log each one again. */
 export function isRequestLimitError(error: unknown): boolean {
   return isRetryElsewhereError(error) || isRetryLaterError(error);
-}
-
-/** Each agent that passes an error on adds a prefix. */
-function isRateLimited(error: unknown, message: string): boolean {
-  return error instanceof AgentError && error.code === "rate-limited" && error.message.endsWith(message);
 }
 
 /** The backoff after such an error. As in Consul, it allows about five attempts. */

@@ -134,6 +134,7 @@ const codes: ReadonlySet<string> = new Set<ErrorCode>([
   "leadership-lost",
   "unknown-method",
   "no-datacenter",
+  "unreachable",
   "timeout",
   "closed",
 ]);
@@ -141,13 +142,20 @@ const codes: ReadonlySet<string> = new Set<ErrorCode>([
 export function encodeFailure(error: unknown): Bytes {
   const message = error instanceof Error ? error.message : String(error);
   const code = error instanceof AgentError ? error.code : "rejected";
-  return encode([code, message]);
+  const subcode = error instanceof AgentError ? sharedSubcodeOf(error.subcode) : undefined;
+  return encode(subcode === undefined ? [code, message] : [code, message, subcode]);
 }
 
 export function decodeFailure(bytes: Bytes): AgentError {
   const value = tryDecode(bytes)?.value;
-  const [code, message] = Array.isArray(value) ? (value as readonly unknown[]) : [];
+  const [code, message, subcode] = Array.isArray(value) ? (value as readonly unknown[]) : [];
   return new AgentError(typeof code === "string" && codes.has(code) ? (code as ErrorCode) : "rejected", {
     message: typeof message === "string" ? message : "the other server refused without a reason",
+    subcode: sharedSubcodeOf(subcode),
   });
+}
+
+/** The other subcodes describe a connection, so they are true only for the server that has it. */
+function sharedSubcodeOf(subcode: unknown): "retry-elsewhere" | "retry-later" | undefined {
+  return subcode === "retry-elsewhere" || subcode === "retry-later" ? subcode : undefined;
 }

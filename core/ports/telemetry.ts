@@ -34,8 +34,12 @@ export type MetricLabels = Readonly<Record<string, string>>;
  */
 export interface Metrics {
   counter(name: string, labels?: MetricLabels): Counter;
-  /** Returns a gauge. Its `remove` deletes the series immediately, until it is set again. */
-  gauge(name: string, labels?: MetricLabels): { set(value: number): void; remove?(): void };
+  /**
+   * Returns a gauge. Its `remove` deletes the series immediately, until it is set again. Some sinks
+   * cannot delete a series, and keep `finalValue` instead. Pass 0 only if that is true and raises
+   * no alert. Default: NaN.
+   */
+  gauge(name: string, labels?: MetricLabels): { set(value: number): void; remove?(finalValue?: number): void };
   sample(name: string, labels?: MetricLabels): Sample;
   /** Changes how series are named and filtered. Undefined if the implementation has no settings. */
   configure?(settings: MetricsSettings): void;
@@ -119,9 +123,15 @@ export interface MetricsSettings {
 
 /**
  * Receives one measurement: the increment of a counter, the value of a gauge, or a sample. Times
- * are in milliseconds. It is called synchronously, and must not throw.
+ * are in milliseconds. "ended" says that a gauge was removed, and has its final value. It is called
+ * synchronously, and must not throw.
  */
-export type MetricListener = (kind: "counter" | "gauge" | "sample", name: string, labels: MetricLabels, value: number) => void;
+export type MetricListener = (
+  kind: "counter" | "gauge" | "sample" | "ended",
+  name: string,
+  labels: MetricLabels,
+  value: number,
+) => void;
 
 const unheard: Counter & Sample & { set(value: number): void } = { add() {}, observe() {}, set() {} };
 

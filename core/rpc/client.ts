@@ -5,7 +5,7 @@
 
 import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
-import { AgentError, dialPrefix, type ErrorCode, hasErrorCode, isolationPrefix, messageOf } from "../errors/errors.ts";
+import { AgentError, type ErrorCode, hasErrorCode, messageOf, notSentError } from "../errors/errors.ts";
 import { retryElsewhereMessage, retryLaterMessage } from "../limits/request-limit-errors.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
@@ -14,6 +14,7 @@ import { withTimeout } from "../time/with-timeout.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { Millis } from "../types/ids.ts";
 import { encodeRequest, type ReadBody, type RpcResponse, readDecodedBody, readResponse } from "./codec.ts";
+import { errorFromText } from "./error-text.ts";
 import { firstByte } from "./first-byte.ts";
 import { streamsMaxDefault, YamuxSession, type YamuxStream } from "./yamux.ts";
 
@@ -103,7 +104,7 @@ export class RpcClient {
       options.timeout === undefined
         ? undefined
         : this.#options.clock.after(options.timeout, () =>
-            stop(new AgentError("timeout", { message: "rpc error making call: i/o deadline reached" })),
+            stop(new AgentError("timeout", { message: "rpc error making call: i/o deadline reached", subcode: "call-deadline" })),
           );
     options.cancel?.addEventListener("abort", onCancel);
     try {
@@ -127,7 +128,7 @@ export class RpcClient {
 
   /**
    * Why the last connection to this server could not be opened, or brought no response. Undefined
-   * if any server has responded since. The message begins with {@link dialPrefix}.
+   * if any server has responded since. It has the subcode "not-sent".
    */
   failureOf(address: Address): AgentError | undefined {
     return this.#failures.get(formatAddress(address));
@@ -179,12 +180,12 @@ export class RpcClient {
 
   /** A connection that ends after earlier responses says nothing about the next one. */
   #onNoResponse(to: Address, cause: unknown, isNewConnection: boolean): void {
-    const server = `${dialPrefix}the server ${formatAddress(to)}`;
+    const server = `the server ${formatAddress(to)}`;
     if (hasErrorCode(cause, "timeout")) this.#recordFailure(to, noResponseError(to));
     else if (isNewConnection && !hasErrorCode(cause, "cancelled") && !hasErrorCode(cause, "closed") && cause !== disconnected) {
       const reason = messageOf(cause).replace("rpc error making call: ", "");
       const message = `${server} closed the connection without a response: ${reason}`;
-      this.#recordFailure(to, new AgentError("connection-closed", { message, cause }));
+      this.#recordFailure(to, notSentError("connection-closed", message, cause));
     }
   }
 
@@ -223,8 +224,7 @@ export class RpcClient {
     const key = this.#keyOf(to, number);
     const known = this.#sessions.get(key);
     if (known !== undefined) return known;
-    if (this.#sessions.size >= sessionsMax)
-      return Promise.reject(new AgentError("rate-limited", { message: "rpc error getting client: too many servers" }));
+    if (this.#sessions.size >= sessionsMax) return Promise.reject(notSentError("rate-limited", "too many servers"));
     const session = this.#dial(to, () => {
       if (this.#sessions.get(key) === session) this.#sessions.delete(key);
     });
@@ -251,7 +251,7 @@ export class RpcClient {
       return new Session(mux, this.#options);
     } catch (error) {
       const code: ErrorCode = error instanceof AgentError ? error.code : "connection-refused";
-      const failure = new AgentError(code, { message: `${dialPrefix}failed to get conn: ${messageOf(error)}`, cause: error });
+      const failure = notSentError(code, `failed to get conn: ${messageOf(error)}`, error);
       this.#recordFailure(to, failure);
       throw failure;
     }
@@ -260,7 +260,7 @@ export class RpcClient {
 
 /** For a server that sends nothing, because it hangs or a firewall drops the packets. */
 export function noResponseError(server: Address): AgentError {
-  return new AgentError("timeout", { message: `${dialPrefix}the server ${formatAddress(server)} does not respond: i/o timeout` });
+  return notSentError("timeout", `the server ${formatAddress(server)} does not respond: i/o timeout`);
 }
 
 /**
@@ -374,7 +374,7 @@ function take(session: Session): CallStream {
   try {
     return session.take();
   } catch (error) {
-    throw new AgentError("connection-closed", { message: `rpc error getting client: ${messageOf(error)}`, cause: error });
+    throw notSentError("connection-closed", messageOf(error), error);
   }
 }
 
@@ -391,35 +391,6 @@ async function release(stream: YamuxStream): Promise<void> {
   } catch {
     // The stream has already ended together with its session.
   }
-}
-
-const codes: readonly (readonly [text: string, code: ErrorCode])[] = [
-  ["No cluster leader", "no-leader"],
-  [isolationPrefix, "no-leader"],
-  ["No path to datacenter", "no-datacenter"],
-  ["Permission denied", "permission-denied"],
-  ["ACL bootstrap no longer allowed", "permission-denied"],
-  ["ACL not found", "permission-denied"],
-  ["RPC rate limit exceeded", "rate-limited"],
-  [retryElsewhereMessage, "rate-limited"],
-  [retryLaterMessage, "rate-limited"],
-  ["too many unfinished messages", "rate-limited"],
-  ["snapshots are already in progress", "rate-limited"],
-  ["another is being restored", "rate-limited"],
-  ["Insufficient memory on the leader", "insufficient-memory"],
-  ["Insufficient disk space on the servers", "insufficient-storage"],
-  ["Query not found", "not-found"],
-  ["No join code has this ID", "not-found"],
-  ["rpc: can't find", "unknown-method"],
-];
-
-/**
- * Servers describe errors only by their text, so the code is found by matching on it, as Consul's
- * own clients do.
- */
-export function errorFromText(text: string): AgentError {
-  const code = codes.find(([part]) => text.includes(part))?.[1] ?? "rejected";
-  return new AgentError(code, { message: text });
 }
 
 /**

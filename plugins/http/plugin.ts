@@ -32,14 +32,7 @@ import { httpMiddleware, withMiddleware } from "./hono.ts";
 import { InProcessLimit } from "./in-process-limit.ts";
 import { redactUrlTokens } from "./log.ts";
 import { checkRequestOrigin } from "./origin.ts";
-import {
-  httpRoutes,
-  inProcessAddress,
-  inProcessHttpApiPoint,
-  notRunningMessage,
-  type Route,
-  routeTableExtensionPoint,
-} from "./route.ts";
+import { httpRoutes, inProcessAddress, inProcessHttpApiPoint, type Route, routeTableExtensionPoint } from "./route.ts";
 import { apiRoutes } from "./routes/all.ts";
 import { missingPluginRoutes } from "./routes/unsupported.ts";
 
@@ -94,7 +87,7 @@ class HttpService implements Lifecycle {
   }
 
   #runningApp(): HttpApp {
-    if (this.#app === undefined) throw new AgentError("closed", { message: notRunningMessage });
+    if (this.#app === undefined) throw new AgentError("closed", { message: "The agent's HTTP API is not running" });
     return this.#app;
   }
 

@@ -150,8 +150,6 @@ export interface InProcessHttpApi {
   fetch(request: Request, from?: Address): Promise<Response>;
 }
 
-export const notRunningMessage = "The agent's HTTP API is not running";
-
 /** The origin of the agent's own requests. It is compared by identity, so nobody can forge it. */
 export const inProcessAddress: Address = { host: "127.0.0.1", port: 0 };
 

@@ -108,7 +108,8 @@ export class Sync {
       await pause(runtime.clock, gaugeInterval, cancel);
     }
     // The last values of a former leader would keep an alert firing.
-    for (const gauge of [healthy, failing]) gauge.remove?.();
+    healthy.remove?.();
+    failing.remove?.(0);
     warnings.clear(kubernetesSyncFailing);
     warnings.clear(kubernetesServiceNotSynced);
   }

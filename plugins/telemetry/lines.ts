@@ -12,7 +12,8 @@ import {
 const flushInterval: Millis = 100;
 /** The size that go-metrics uses. It is below the payload of one Ethernet frame. */
 const packetBytesMax = 1400;
-const suffixes = { counter: "c", gauge: "g", sample: "ms" } as const;
+/** Statsd cannot delete a gauge, so one that has ended is set to its final value. */
+const suffixes = { counter: "c", gauge: "g", sample: "ms", ended: "g" } as const;
 
 /** Gathers lines for a moment, or until a packet is full. */
 export class LineBatch {

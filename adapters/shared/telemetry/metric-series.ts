@@ -86,6 +86,8 @@ export class GaugeCell {
   readonly labels: MetricLabels;
   kept: boolean;
   attached = false;
+  /** Whether the gauge has been set, and not removed since. */
+  isSet = false;
   touchedAt: Millis = 0;
   #epoch = -1;
   #value = 0;
@@ -106,11 +108,8 @@ export class GaugeCell {
       this.#epoch = epoch;
     }
     this.#value = value;
+    this.isSet = true;
     this.touchedAt = now;
-  }
-
-  get isSet(): boolean {
-    return this.#epoch >= 0;
   }
 
   get value(): number {

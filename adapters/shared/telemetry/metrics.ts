@@ -112,7 +112,7 @@ class MemoryMetrics implements MetricsReader {
     };
   }
 
-  gauge(name: string, labels: MetricLabels = {}): { set(value: number): void; remove(): void } {
+  gauge(name: string, labels: MetricLabels = {}): { set(value: number): void; remove(finalValue?: number): void } {
     let cell = this.#cell(name, labels);
     return {
       set: (value) => {
@@ -123,9 +123,11 @@ class MemoryMetrics implements MetricsReader {
         cell.set(Math.fround(value), this.#epoch, now);
         if (this.#tap !== undefined) this.#tap("gauge", this.#names.fullGauge(name), labels, value);
       },
-      remove: () => {
+      remove: (finalValue = Number.NaN) => {
         if (cell.attached) this.#gauges.delete(cell.key);
         cell.attached = false;
+        if (cell.kept && cell.isSet) this.#tap?.("ended", this.#names.fullGauge(name), labels, finalValue);
+        cell.isSet = false;
       },
     };
   }

@@ -16,7 +16,6 @@ import type { RpcClient } from "../../rpc/client.ts";
 import { withTimeout } from "../../time/with-timeout.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { ServerAvailability } from "../acl/remote-resolver.ts";
-import { isRemoteDatacenterOutage } from "./calls.ts";
 
 /** Exceeds the time for which a busy server delays a TLS handshake (limits/unauthenticated.ts). */
 const probeTimeout: Millis = 5000;
@@ -81,8 +80,7 @@ function availabilityAfter(error: unknown): ServerAvailability {
   if (hasErrorCode(error, "connection-refused") || hasErrorCode(error, "no-leader")) return "down";
 
   // Consul's servers pass the call on to the primary datacenter.
-  if (hasErrorCode(error, "no-datacenter")) return "down";
-  if (hasErrorCode(error, "rejected") && isRemoteDatacenterOutage(error)) return "down";
+  if (hasErrorCode(error, "no-datacenter") || hasErrorCode(error, "unreachable")) return "down";
 
   // Servers cannot check tokens until their own ACLs are turned on.
   return messageOf(error).endsWith("ACL support disabled") ? "down" : "unknown";

@@ -28,13 +28,11 @@ import type { ValueReader } from "../../codec/value-stream.ts";
 import { nanoseconds } from "../../endpoints/wire/values.ts";
 import {
   AgentError,
-  dialPrefix,
   hasErrorCode,
   leadershipLostMessage,
   messageOf,
   noKnownServersMessage,
   noLeader,
-  rejected,
 } from "../../errors/errors.ts";
 import { backoffDelay } from "../../limits/backoff.ts";
 import { isRetryElsewhereError, requestLimitBackoff } from "../../limits/request-limit-errors.ts";
@@ -364,7 +362,7 @@ function explain(thrown: unknown): Failure {
       kind: "lost",
       error: new AgentError("connection-closed", { message: callPrefix + messageOf(thrown), cause: thrown }),
     };
-  if (thrown.message.startsWith(dialPrefix)) return { kind: "undone", error: thrown };
+  if (thrown.subcode === "not-sent") return { kind: "undone", error: thrown };
   switch (thrown.code) {
     case "cancelled":
     case "closed":
@@ -373,6 +371,8 @@ function explain(thrown: unknown): Failure {
       return { kind: "undone", error: prefixed(thrown) };
     case "rejected":
     case "no-datacenter":
+    case "no-servers":
+    case "unreachable":
     case "not-found":
     case "permission-denied":
     case "rate-limited":
@@ -383,7 +383,7 @@ function explain(thrown: unknown): Failure {
       return { kind: "response", error: prefixed(thrown) };
     case "timeout":
       // The error is the server's answer to this call, unless the connection was given up.
-      if (thrown.message.startsWith(callPrefix)) return { kind: "response", error: thrown };
+      if (thrown.subcode === "call-deadline") return { kind: "response", error: thrown };
       return { kind: "lost", error: prefixed(thrown) };
     default:
       return { kind: "lost", error: thrown.message.startsWith(callPrefix) ? thrown : prefixed(thrown) };
@@ -395,7 +395,7 @@ function explain(thrown: unknown): Failure {
  * one.
  */
 function prefixed(error: AgentError): AgentError {
-  return new AgentError(error.code, { message: callPrefix + error.message, cause: error });
+  return new AgentError(error.code, { message: callPrefix + error.message, cause: error, subcode: error.subcode });
 }
 
 /** People paste a secret where an ID belongs, and the errors of ACLs quote that ID. */
@@ -403,12 +403,6 @@ function loggedError(method: string, { message }: AgentError): string {
   return method.startsWith("ACL.") ? message.replace(/([0-9a-f]{8})-[0-9a-f-]{27}/gi, "$1<hidden>") : message;
 }
 
-/** Whether a server has answered that it reaches no server of the datacenter that was asked. */
-export function isRemoteDatacenterOutage(error: unknown): boolean {
-  if (!(error instanceof AgentError)) return false;
-  return error.message.endsWith("Remote DC has no server currently reachable") || error.message.includes(dialPrefix);
-}
-
 export function noServersError(): AgentError {
-  return rejected(noKnownServersMessage);
+  return new AgentError("no-servers", { message: noKnownServersMessage });
 }

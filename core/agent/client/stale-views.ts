@@ -21,7 +21,7 @@ import type { CheckServiceNode } from "../../catalog/model/records.ts";
 import { selectInstances } from "../../catalog/query/instances.ts";
 import { caseInsensitiveKey } from "../../catalog/tables/table.ts";
 import type { AgentConfig } from "../../config/config.ts";
-import { isServerOutageError } from "../../errors/errors.ts";
+import { hasErrorCode, isServerOutageError } from "../../errors/errors.ts";
 import type { Steps } from "../../limits/steps.ts";
 import { inTurns } from "../../limits/turns.ts";
 import { type Clock, pause, type Timer } from "../../ports/clock.ts";
@@ -30,7 +30,7 @@ import { CancelSource } from "../../time/cancel-source.ts";
 import type { Millis } from "../../types/ids.ts";
 import { deepEqual } from "../../values/same.ts";
 import { hasExpired } from "../acl/callers.ts";
-import { isRemoteDatacenterOutage, noServersError } from "./calls.ts";
+import { noServersError } from "./calls.ts";
 import { estimatedBytesPerInstance, MaterializedView, type ViewMemory } from "./materialized-view.ts";
 
 type Request = SharedRead<QueryKind, object>;
@@ -140,7 +140,7 @@ export class StaleViews {
         return tryServeStale();
       };
       const onError = (error: unknown): void => {
-        const isServed = isServerOutageError(error) ? onOutage() : isRemoteDatacenterOutage(error) && tryServeStale();
+        const isServed = isServerOutageError(error) ? onOutage() : hasErrorCode(error, "unreachable") && tryServeStale();
         if (!isServed) reject(error);
       };
       const timer = this.#options.clock.after(responseTimeout, onOutage);

@@ -30,7 +30,7 @@ import type { Command } from "../../catalog/model/commands.ts";
 import { checkFieldsShape, nodeRecordShape, serviceFieldsShape } from "../../catalog/model/record-tables.ts";
 import type { CheckRecord, Locality, NodeRecord, ServiceFields, ServiceRecord } from "../../catalog/model/records.ts";
 import { sizeOf } from "../../catalog/model/size.ts";
-import { AgentError, hasErrorCode, messageOf, noKnownServersMessage, rejected } from "../../errors/errors.ts";
+import { AgentError, hasErrorCode, messageOf, rejected } from "../../errors/errors.ts";
 import { toWellFormed } from "../../go/text.ts";
 import { checksPerRegistrationMax } from "../../limits/work-limits.ts";
 import { runInMicrotask } from "../../ports/clock.ts";
@@ -682,8 +682,7 @@ function keyOfCheck({ check }: LocalCheck): string {
 
 /** Whether the error affects only this command. Other errors, such as an outage, would fail all. */
 function isRejection(error: unknown): error is AgentError {
-  if (hasErrorCode(error, "bad-request")) return true;
-  return hasErrorCode(error, "rejected") && messageOf(error) !== noKnownServersMessage;
+  return hasErrorCode(error, "bad-request") || hasErrorCode(error, "rejected");
 }
 
 /** Returns 1 for up to 128 nodes, plus 1 for each doubling beyond that, rounded up. */

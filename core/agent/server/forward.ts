@@ -21,7 +21,14 @@
 import { formerLeaderTimeout } from "../../api/store.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { cancelledError } from "../../errors/cancellation.ts";
-import { AgentError, dialPrefix, leadershipLostMessage, noLeader, shuttingDown, tooManyHeldError } from "../../errors/errors.ts";
+import {
+  AgentError,
+  leadershipLostMessage,
+  noLeader,
+  notSentError,
+  shuttingDown,
+  tooManyHeldError,
+} from "../../errors/errors.ts";
 import { backoffDelay } from "../../limits/backoff.ts";
 import type { RefusalLog } from "../../limits/refusal-log.ts";
 import { isRetryLaterError, requestLimitBackoff } from "../../limits/request-limit-errors.ts";
@@ -209,7 +216,7 @@ export class LeaderForwarder {
    */
   isolationError(): AgentError | undefined {
     const reason = this.#options.isolationReason?.();
-    return reason === undefined ? undefined : new AgentError("no-leader", { message: dialPrefix + reason });
+    return reason === undefined ? undefined : notSentError("no-leader", reason);
   }
 
   /** Creates the no-leader error. Consul's clients recognize it by the start of its message. */
@@ -291,6 +298,6 @@ export function mayTryAgain(
 
 function forwarded(error: unknown): unknown {
   return error instanceof AgentError
-    ? new AgentError(error.code, { message: forwardedErrorPrefix + error.message, cause: error })
+    ? new AgentError(error.code, { message: forwardedErrorPrefix + error.message, cause: error, subcode: error.subcode })
     : error;
 }

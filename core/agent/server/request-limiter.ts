@@ -13,10 +13,9 @@ import type { Command } from "../../catalog/model/commands.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { readMethods } from "../../endpoints/methods.ts";
-import { AgentError } from "../../errors/errors.ts";
 import { RateLimit } from "../../limits/rate-limit.ts";
 import { RefusalLog } from "../../limits/refusal-log.ts";
-import { retryElsewhereMessage, retryLaterMessage } from "../../limits/request-limit-errors.ts";
+import { requestLimitError } from "../../limits/request-limit-errors.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import type { Millis } from "../../types/ids.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
@@ -145,8 +144,7 @@ export class RequestLimiter {
     if (!this.#refusals.log(line, fields, isEnforced ? setting : undefined)) metrics.counter("rpc.rate_limit.log_dropped").add(1);
     if (!isEnforced) return;
 
-    const message = type === "write" && isLeader() ? retryLaterMessage : retryElsewhereMessage;
-    throw new AgentError("rate-limited", { message });
+    throw requestLimitError(type === "write" && isLeader() ? "retry-later" : "retry-elsewhere");
   }
 
   #take(name: string, rate: number, now: Millis): boolean {

@@ -44,7 +44,7 @@ export function createServiceGaugeEmitter(clock: Clock, metrics: Metrics, catalo
         yield;
       }
     }
-    for (const gauge of ended.values()) gauge.remove?.();
+    for (const gauge of ended.values()) gauge.remove?.(0);
     isCounting = false;
   }
 

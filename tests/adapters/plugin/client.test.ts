@@ -3,11 +3,11 @@
 import { ConsulError } from "../../../adapters/client/errors.ts";
 import type { Client } from "../../../adapters/plugin/mod.ts";
 import { ownerOfError } from "../../../adapters/plugin/support/status.ts";
-import { aclNotBootstrappedError, unknownTokenError } from "../../../core/acl/denial.ts";
-import { dialPrefix, noKnownServersMessage } from "../../../core/errors/errors.ts";
+import { aclNotBootstrappedError, uncheckedTokenPrefix, unknownTokenError } from "../../../core/acl/denial.ts";
+import { AgentError, dialPrefix, noKnownServersMessage } from "../../../core/errors/errors.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import { parseQueryString } from "../../../plugins/http/query-string.ts";
-import { httpRoutes, notRunningMessage } from "../../../plugins/http/route.ts";
+import { httpRoutes } from "../../../plugins/http/route.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { hosted } from "./hosted.ts";
 
@@ -41,7 +41,6 @@ async function calling(when: "in start" | "later", message: string, { status = 5
 
 describe("a plugin's client", () => {
   for (const message of [
-    notRunningMessage,
     noKnownServersMessage,
     "No cluster leader",
     `${dialPrefix}refused`,
@@ -73,6 +72,15 @@ describe("a plugin's client", () => {
       const { api, outcomeAfter } = await calling(when, message, response);
       assert.deepEqual([await outcomeAfter(0), api.requests.length], ["failed in subject", 1]);
     });
+
+  it("a plugin's client repeats a write while the HTTP API has not started, or the token cannot be checked", async () => {
+    const { api, outcomeAfter, recover } = await calling("later", `${uncheckedTokenPrefix} (timeout)`, { status: 403 });
+    assert.equal(await outcomeAfter(100), "pending");
+    api.respond = () => Promise.reject(new AgentError("closed", { message: "any text" }));
+    assert.equal(await outcomeAfter(1000), "pending");
+    recover();
+    assert.equal(await outcomeAfter(2000), "done");
+  });
 
   it("a running plugin's call waits about 10s for the cluster", async () => {
     const { outcomeAfter, status } = await calling("later", "No cluster leader");

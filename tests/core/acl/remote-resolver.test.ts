@@ -4,7 +4,7 @@ import type { TokenWithRolesAndPolicies } from "../../../core/catalog/model/acl-
 import type { AclConfig } from "../../../core/config/acl.ts";
 import { AgentError, type ErrorCode } from "../../../core/errors/errors.ts";
 import { CacheBudget } from "../../../core/limits/cache-budget.ts";
-import { retryElsewhereMessage } from "../../../core/limits/request-limit-errors.ts";
+import { requestLimitError } from "../../../core/limits/request-limit-errors.ts";
 import { singleTurnAclRulesLengthMax, tokenRulesCharactersMax } from "../../../core/limits/work-limits.ts";
 import { grantsWith } from "../../support/acl-grants.ts";
 import { CountedMetrics } from "../../support/counted.ts";
@@ -354,7 +354,7 @@ describe("RemoteResolver", () => {
 
   it("RemoteResolver passes on a server's request limit, so that the caller tries again", async () => {
     const { servers, level } = resolving({ downPolicy: "allow" });
-    servers.failure = new AgentError("rate-limited", { message: retryElsewhereMessage });
+    servers.failure = requestLimitError("retry-elsewhere");
     assert.equal(await level(), "rate-limited");
   });
 

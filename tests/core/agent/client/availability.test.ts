@@ -2,7 +2,7 @@ import { probeAvailability } from "../../../../core/agent/client/availability.ts
 import { AgentError, dialPrefix, type ErrorCode } from "../../../../core/errors/errors.ts";
 import { retryElsewhereMessage } from "../../../../core/limits/request-limit-errors.ts";
 import type { Address } from "../../../../core/ports/net.ts";
-import { errorFromText } from "../../../../core/rpc/client.ts";
+import { errorFromText } from "../../../../core/rpc/error-text.ts";
 import { utf8 } from "../../../../core/values/bytes.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
@@ -55,7 +55,7 @@ describe("probeAvailability", () => {
     ["has found no leader", answers("No cluster leader"), "down"],
     ["knows no primary datacenter", answers("No path to datacenter"), "down"],
     ["cannot reach the primary datacenter", answers("Remote DC has no server currently reachable"), "down"],
-    ["cannot dial the primary datacenter", fails("rejected", `${dialPrefix}refused`), "down"],
+    ["cannot dial the primary datacenter", answers(`${dialPrefix}refused`), "down"],
     ["this agent has no descriptor to dial", fails("exhausted", `${dialPrefix}EMFILE`), "unknown"],
     ["forwards that the primary has no ACLs", answers("rpc error making call: ACL support disabled"), "down"],
     ["has no ACLs", answers("ACL support disabled"), "down"],

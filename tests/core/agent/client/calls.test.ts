@@ -1,10 +1,11 @@
 import { ServerCalls } from "../../../../core/agent/client/calls.ts";
 import type { KnownServer, ServerList } from "../../../../core/agent/client/server-list.ts";
-import { AgentError } from "../../../../core/errors/errors.ts";
+import { AgentError, notSentError } from "../../../../core/errors/errors.ts";
 import { retryElsewhereMessage, retryLaterMessage } from "../../../../core/limits/request-limit-errors.ts";
 import { ResponseBudget } from "../../../../core/limits/response-budget.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
-import { errorFromText, type RpcClient } from "../../../../core/rpc/client.ts";
+import type { RpcClient } from "../../../../core/rpc/client.ts";
+import { errorFromText } from "../../../../core/rpc/error-text.ts";
 import type { Millis } from "../../../../core/types/ids.ts";
 import { noServerMonitor, noSilenceDetector } from "../../../support/current-server.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -27,7 +28,7 @@ function createCalls(held: Millis, respondingCall: number, remote = false) {
       const responds = called.length === respondingCall;
       return new Promise((resolve, reject) => {
         const failure = remote
-          ? new AgentError("connection-refused", { message: "rpc error getting client: refused" })
+          ? notSentError("connection-refused", "refused")
           : new AgentError("connection-closed", { message: "rpc error making call: EOF" });
         clock.after(held, () => (responds ? resolve(true) : reject(failure)));
       });

@@ -1,3 +1,4 @@
+import { noServersError } from "../../../../core/agent/client/calls.ts";
 import { AntiEntropy } from "../../../../core/agent/local/anti-entropy.ts";
 import { checkKey, LocalState, serviceKey } from "../../../../core/agent/local/local.ts";
 import type { Command, CommandResult } from "../../../../core/catalog/model/commands.ts";
@@ -187,7 +188,7 @@ describe("anti-entropy", () => {
     let calls = 0;
     catalog.write = async () => {
       calls++;
-      return { kind: "rejected", message: "No known Consul servers" };
+      throw noServersError();
     };
     for (const id of "abcdefghij") state.setService(service(id), "");
     await settle();

@@ -89,7 +89,7 @@ class Federation {
 }
 
 const noPath = { code: "no-datacenter", message: "No path to datacenter" };
-const unreachable = { code: "rejected", message: "Remote DC has no server currently reachable" };
+const unreachable = { code: "unreachable", message: "Remote DC has no server currently reachable" };
 
 describe("requests to another datacenter", () => {
   it('store, snapshot and RPC requests to an unknown datacenter fail with "No path to datacenter"', async () => {

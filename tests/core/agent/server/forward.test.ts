@@ -1,7 +1,7 @@
 import { heldMax, LeaderForwarder } from "../../../../core/agent/server/forward.ts";
 import type { AgentConfig } from "../../../../core/config/config.ts";
-import { AgentError } from "../../../../core/errors/errors.ts";
-import { retryLaterMessage } from "../../../../core/limits/request-limit-errors.ts";
+import type { AgentError } from "../../../../core/errors/errors.ts";
+import { requestLimitError, retryLaterMessage } from "../../../../core/limits/request-limit-errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
@@ -104,7 +104,7 @@ describe("LeaderForwarder at a leader with request limits", () => {
     const there = async (): Promise<void> => {
       const now = clock.monotonic() - begun;
       sentAt.push(now);
-      if (now < acceptsAt) throw new AgentError("rate-limited", { message: retryLaterMessage });
+      if (now < acceptsAt) throw requestLimitError("retry-later");
     };
     const write = () => forwarder.forward({ here: () => assert.fail("it follows"), there, repeatable: false, ends: undefined });
     const run = async (): Promise<void> => {

@@ -1,0 +1,48 @@
+/**
+ * Consul's protocols describe an error only by its text. This file translates that text into a
+ * code, so that no decision about a retry has to read a message.
+ */
+import {
+  AgentError,
+  dialPrefix,
+  type ErrorCode,
+  type ErrorSubcode,
+  isolationPrefix,
+  noKnownServersMessage,
+  remoteOutageMessage,
+} from "../errors/errors.ts";
+import { retryElsewhereMessage, retryLaterMessage } from "../limits/request-limit-errors.ts";
+
+/** The first match counts. */
+const codes: readonly (readonly [text: string, code: ErrorCode, subcode?: ErrorSubcode])[] = [
+  ["No cluster leader", "no-leader"],
+  [isolationPrefix, "no-leader"],
+  ["No path to datacenter", "no-datacenter"],
+  ["Permission denied", "permission-denied"],
+  ["ACL bootstrap no longer allowed", "permission-denied"],
+  ["ACL not found", "permission-denied"],
+  ["RPC rate limit exceeded", "rate-limited"],
+  [retryElsewhereMessage, "rate-limited", "retry-elsewhere"],
+  [retryLaterMessage, "rate-limited", "retry-later"],
+  ["too many unfinished messages", "rate-limited"],
+  ["snapshots are already in progress", "rate-limited"],
+  ["another is being restored", "rate-limited"],
+  ["Insufficient memory on the leader", "insufficient-memory"],
+  ["Insufficient disk space on the servers", "insufficient-storage"],
+  ["Query not found", "not-found"],
+  ["No join code has this ID", "not-found"],
+  ["rpc: can't find", "unknown-method"],
+  [noKnownServersMessage, "no-servers"],
+  [remoteOutageMessage, "unreachable"],
+  [dialPrefix, "unreachable"],
+];
+
+const quotedText = /"(?:[^"\\]|\\.)*"/g;
+
+/** Each agent that passes an error on adds a prefix, so a known text may be anywhere in `text`. */
+export function errorFromText(text: string): AgentError {
+  // An error can quote a key or a name, which may contain any of the known texts.
+  const unquoted = text.replace(quotedText, "");
+  const [, code = "rejected", subcode] = codes.find(([part]) => unquoted.includes(part)) ?? [];
+  return new AgentError(code, { message: text, subcode: text.startsWith(dialPrefix) ? "not-sent" : subcode });
+}

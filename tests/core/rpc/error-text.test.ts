@@ -1,0 +1,27 @@
+import { dialPrefix, isolationPrefix, notSentError } from "../../../core/errors/errors.ts";
+import { requestLimitError, retryLaterMessage } from "../../../core/limits/request-limit-errors.ts";
+import { decodeFailure, encodeFailure } from "../../../core/peers/handshake.ts";
+import { errorFromText } from "../../../core/rpc/error-text.ts";
+import { assert, it } from "../../support/harness.ts";
+
+for (const [text, code, subcode] of [
+  ["No known Consul servers", "no-servers", undefined],
+  [`${dialPrefix}refused`, "unreachable", "not-sent"],
+  [`rpc error making call: ${dialPrefix}refused`, "unreachable", undefined],
+  [`${isolationPrefix}s1`, "no-leader", "not-sent"],
+  [`rpc error making call: ${retryLaterMessage}`, "rate-limited", "retry-later"],
+  ['Permission denied: it lacks key:write on "No cluster leader"', "permission-denied", undefined],
+  [`Invalid key "a \\" ${dialPrefix}"`, "rejected", undefined],
+] as const)
+  it(`a peer's error \`${text}\` gets the code ${code}`, () => {
+    const error = errorFromText(text);
+    assert.deepEqual([error.code, error.subcode, error.message], [code, subcode, text]);
+  });
+
+it("an error between servers keeps the subcode of a request limit, but not that of a connection", () => {
+  const errors = [requestLimitError("retry-later"), notSentError("timeout", "x")];
+  assert.deepEqual(
+    errors.map((error) => decodeFailure(encodeFailure(error)).subcode),
+    ["retry-later", undefined],
+  );
+});

@@ -1,0 +1,20 @@
+import { defaultMetricsSettings } from "../../../adapters/shared/telemetry/metric-names.ts";
+import { createMetrics } from "../../../adapters/shared/telemetry/metrics.ts";
+import { assert, it } from "../../support/harness.ts";
+import { VirtualClock } from "../../support/virtual-clock.ts";
+
+it("a metric sink learns once that a gauge has ended, and only if it has seen a value", () => {
+  const seen: string[] = [];
+  const metrics = createMetrics(new VirtualClock());
+  metrics.configure({ ...defaultMetricsSettings, tap: (kind, _name, { id }, value) => seen.push(`${kind} ${id} ${value}`) });
+  const gauge = metrics.gauge("g", { id: "a" });
+
+  gauge.remove?.();
+  gauge.set(1);
+  gauge.remove?.();
+  gauge.remove?.();
+  gauge.set(2);
+  metrics.gauge("g", { id: "a" }).remove?.(0);
+
+  assert.deepEqual(seen, ["gauge a 1", "ended a NaN", "gauge a 2", "ended a 0"]);
+});
