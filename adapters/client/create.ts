@@ -1,4 +1,4 @@
-/** Puts a client together. Each entry point adds what its runtimes have. */
+/** Puts the basic client together. fetch/client.ts adds the other members of `Client`. */
 import { parseOptions } from "./arguments.ts";
 import { withDefaults } from "./defaults.ts";
 import type { RegistrationOptions } from "./definition.ts";
@@ -20,14 +20,14 @@ import {
 import { type Watch, watch } from "./watch.ts";
 
 /**
- * A client of Consul's HTTP API.
+ * A client of Consul's HTTP API. `Client` adds calls by service name to it.
  *
  * Every call can fail with a `ConsulError`. Its code is `"permission-denied"` after the status 401
  * or 403, `"not-found"` after 404, `"unavailable"` after 429 or 5xx or if no agent answers in time,
  * and `"bad-request"` after any other status or for a wrong argument. An aborted call rejects with
  * the reason of its `signal`.
  */
-export interface Client {
+export interface BasicClient {
   /** The key-value store. */
   readonly kv: Kv;
 
@@ -100,26 +100,24 @@ export interface Client {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-interface ClientParts {
-  readonly client: Client;
+export interface ClientParts {
+  readonly client: BasicClient;
   readonly transport: Transport;
   /** Also applies the client's defaults, and the shutdown ends the watches that use it. */
   readonly tracked: Transport;
   readonly lifecycle: Lifecycle;
 }
 
-export function createClientParts(
-  options: TransportOptions,
-  onChange?: Lifecycle["onChange"],
-  platform?: Lifecycle["platform"],
-): ClientParts {
+export type LifecycleHooks = Partial<Pick<Lifecycle, "onChange" | "platform">>;
+
+export function createClientParts(options: TransportOptions, { onChange, platform }: LifecycleHooks = {}): ClientParts {
   const transport = createTransport(options);
   const lifecycle: Lifecycle = { options, participants: new Set(), report: transport.report, onChange, platform };
 
   // The shutdown ends only the user's watches. A lock's watch must last as long as its work.
   const tracked: Transport = { ...withDefaults(transport, options), trackWatch: (end) => addParticipant(lifecycle, { end }) };
   const close = () => closeClient(lifecycle);
-  const client: Client = {
+  const client: BasicClient = {
     kv: createKv(tracked),
     health: createHealth(tracked),
     service: (name, options) => createServiceLookup(tracked, name, options),

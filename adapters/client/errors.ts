@@ -11,6 +11,7 @@ export class ConsulError extends Error {
     | "bad-request"
     | "permission-denied"
     | "not-found"
+    | "not-supported"
     | "unknown-service"
     | "no-instance"
     | "contended"

@@ -43,7 +43,7 @@ const writeRules: Rules<WriteOptions> = { ...callRules, cas: defined(integer()) 
 const putRules: Rules<PutOptions> = { ...writeRules, flags: flagsRule };
 const deleteRules: Rules<DeleteOptions> = { ...writeRules, recurse: boolean };
 
-/** The key-value store. `Client` describes the errors that all calls share. */
+/** The key-value store. `BasicClient` describes the errors that all calls share. */
 export interface Kv {
   /**
    * Reads one key.

@@ -2,7 +2,7 @@
 import type { Parsed } from "../../core/values/rules.ts";
 import { ConsulError } from "./errors.ts";
 import type { Platform } from "./platform.ts";
-import type { ClientOptions } from "./transport.ts";
+import type { BasicClientOptions } from "./transport.ts";
 import { pause, waitAtMost } from "./waiting.ts";
 
 /** PM2 kills a process 1.6 s after its signal. */
@@ -24,7 +24,7 @@ export type Participant = { readonly [step in Step]?: (timeLeft: number) => unkn
 
 /** All that one client must end. */
 export interface Lifecycle {
-  readonly options: Parsed<ClientOptions>;
+  readonly options: Parsed<BasicClientOptions> & { readonly handleSignals?: boolean };
   readonly participants: Set<Participant>;
   readonly report: (error: unknown) => void;
   readonly platform?: Platform | undefined;

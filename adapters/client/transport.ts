@@ -43,8 +43,8 @@ const ambiguousPathPattern = /^[^?]*([\\#\t\n\r]|\/\/|\/(\.|%2e){1,2}([/?]|$))/i
 const ambiguousSlashPattern = /\/(?=\/|\.\.?(\/|$))/g;
 const unprintablePattern = /[^ -~]/;
 
-/** The options of `createClient`. A duration is in milliseconds, or a text such as "10s". */
-export interface ClientOptions {
+/** The options of every client. A duration is in milliseconds, or a text such as "10s". */
+export interface BasicClientOptions {
   /**
    * An agent, or several of one datacenter: "10.0.0.1:8500", "https://example.com/consul",
    * "unix:///run/consul.sock". Default: CONSUL_HTTP_ADDR, or else "127.0.0.1:8500". The variables
@@ -85,11 +85,6 @@ export interface ClientOptions {
   readonly shutdownDelay?: Duration;
   /** The time limit of a shutdown, not counting `shutdownDelay`. Default: 8 s. */
   readonly shutdownTimeout?: Duration;
-  /**
-   * Runs the graceful shutdown on SIGINT and SIGTERM while the client has a registration, a server
-   * or a lock. Set it to false if the program calls `close` itself. Default: true.
-   */
-  readonly handleSignals?: boolean;
 }
 
 /**
@@ -100,7 +95,7 @@ export type Consistency = "leader" | "stale" | "consistent";
 
 const consistencyRule = oneOf("leader", "stale", "consistent");
 
-export const clientRules: Rules<ClientOptions> = {
+export const basicClientRules: Rules<BasicClientOptions> = {
   address: (value, name) => (Array.isArray(value) ? listOf(nonEmpty)(value, name) : nonEmpty(value, name)),
   token: (value, name) => (typeof value === "function" ? callback(value, name) : string(value, name)),
   fetch: callback,
@@ -110,7 +105,6 @@ export const clientRules: Rules<ClientOptions> = {
   onError: callback,
   shutdownDelay: duration,
   shutdownTimeout: timeLimit,
-  handleSignals: boolean,
 };
 
 /** An address alone stands for options with that address. */
@@ -224,7 +218,7 @@ export const certificateVariables: readonly string[] = [
 export const warnOnConsole = (error: unknown): void => console.warn(describeError(error));
 
 /** The token of the environment is meant for the agent of the environment, and goes to no other. */
-function environmentOf(options: ClientOptions): Readonly<Record<string, string | undefined>> {
+function environmentOf(options: BasicClientOptions): Readonly<Record<string, string | undefined>> {
   if (options.address) return {};
   return globalThis.process?.env ?? {};
 }
@@ -233,7 +227,7 @@ function environmentOf(options: ClientOptions): Readonly<Record<string, string |
 type SocketUrlFactory = (scheme: string, path: string) => string;
 
 /** Returns the URL of each agent. */
-export function agentUrlsOf(options: ClientOptions, urlOfSocket?: SocketUrlFactory): string[] {
+export function agentUrlsOf(options: BasicClientOptions, urlOfSocket?: SocketUrlFactory): string[] {
   const env = environmentOf(options);
   const ssl = env.CONSUL_HTTP_SSL || "false";
 
@@ -255,7 +249,10 @@ function agentUrlOf(address: string, defaultScheme: string, urlOfSocket: SocketU
   const [, prefix = "http", target = ""] = addressPattern.exec(address)!;
   if (prefix === "unix" && target) {
     if (urlOfSocket) return urlOfSocket(defaultScheme, target);
-    throw new ConsulError("bad-request", 'An address with unix:// needs the build for Node, Bun and Deno, and no option "fetch"');
+    throw new ConsulError(
+      "bad-request",
+      'An address with unix:// needs the build of proconsul/client for Node, Bun and Deno, and no option "fetch"',
+    );
   }
 
   // CONSUL_HTTP_SSL also turns an explicit "http://" into HTTPS.
@@ -265,14 +262,14 @@ function agentUrlOf(address: string, defaultScheme: string, urlOfSocket: SocketU
 }
 
 /** On Node, Bun and Deno, mesh/environment.ts has already turned the variables into options. */
-function refuseUnsupportedVariables(options: ClientOptions, isSecure: boolean): void {
+function refuseUnsupportedVariables(options: BasicClientOptions, isSecure: boolean): void {
   const env = environmentOf(options);
 
   const refuse = (variable: string, option: "token" | "fetch"): void => {
     if (env[variable] && options[option] === undefined) {
       throw new ConsulError(
         "bad-request",
-        `${variable} needs the build for Node, Bun and Deno. Unset it, or give the option "${option}"`,
+        `${variable} needs the build of proconsul/client for Node, Bun and Deno. Unset it, or give the option "${option}"`,
       );
     }
   };
@@ -289,7 +286,7 @@ function refuseUnsupportedVariables(options: ClientOptions, isSecure: boolean): 
 export type Interceptor = <Result>(send: () => Promise<Result>, signal: AbortSignal | undefined) => Promise<Result>;
 
 /** Only the clients inside an agent have an interceptor. */
-export type TransportOptions = Parsed<ClientOptions> & { readonly intercept?: Interceptor };
+export type TransportOptions = Parsed<BasicClientOptions> & { readonly intercept?: Interceptor };
 
 export function createTransport(options: TransportOptions): Transport {
   const { timeout = timeoutDefault, onError = warnOnConsole } = options;
@@ -363,9 +360,9 @@ function checkPath(address: string, path: string): void {
 }
 
 async function exchange<Body>(
-  fetch: NonNullable<ClientOptions["fetch"]>,
+  fetch: NonNullable<BasicClientOptions["fetch"]>,
   url: URL,
-  tokenOption: ClientOptions["token"],
+  tokenOption: BasicClientOptions["token"],
   request: ApiRequest,
 ): Promise<ApiResponse<Body>> {
   const { method = "GET", body, signal, timeout } = request;

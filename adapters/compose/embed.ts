@@ -29,7 +29,8 @@ import { type Clock, formatAddress, type Host, type Runtime } from "../../core/p
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { callback, json, listOf, nonEmpty, object, oneOf, type Rules, rule, string } from "../../core/values/rules.ts";
-import type { Client } from "../client/create.ts";
+import type { ClientFactory } from "../client/fetch/client.ts";
+import type { Client } from "../client/fetch/types.ts";
 import type { Plugin } from "../plugin/plugin.ts";
 import { type InProcessHttpServer, withInProcessFetch } from "../shared/http/capture-http.ts";
 import { embeddedAgentRequest } from "../shared/http/request-for.ts";
@@ -39,7 +40,7 @@ import { createLogger, type RootLogger } from "../shared/telemetry/logger.ts";
 import { type AgentLogger, createRecordSink, loggerRule } from "./agent-logger.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
 import { AgentContainer } from "./container.ts";
-import { EmbeddedClients } from "./embedded-clients.ts";
+import { type AgentClientOptions, EmbeddedClients } from "./embedded-clients.ts";
 import { agentInternalsKey, createAgentInternals } from "./internals/internals.ts";
 import { type Override, override, tokens } from "./internals/tokens.ts";
 import {
@@ -140,8 +141,13 @@ export interface AgentHandle {
    * await agent.consul.kv.put("greeting", "hello");
    */
   readonly consul: Client;
-  /** Returns a client like {@link consul} that acts with another ACL token. */
-  createClient(options: { readonly token: string }): Client;
+  /**
+   * Returns a client like {@link consul} with other options, such as `token`, `datacenter` or `as`.
+   *
+   * @throws {AgentError} With the code `"config-invalid"` if an option is invalid, or if `token` is
+   *   present but undefined.
+   */
+  createClient(options: AgentClientOptions): Client;
   /** Returns the state and last error of each plugin, as `consul plugin list` shows them. */
   plugins(): readonly PluginStatus[];
   /**
@@ -231,6 +237,8 @@ export interface Preset {
   readonly plugins: readonly AnyPlugin[];
   /** Absent on a runtime without sockets. */
   readonly network?: NetworkComponents;
+  /** Absent on a runtime without sockets. */
+  readonly clientFactory?: ClientFactory;
   /** Plugins that run only if the agent has sockets. */
   readonly socketPlugins?: readonly AnyPlugin[];
   /** Imports the plugin modules that the configuration names. Absent on a runtime without files. */
@@ -273,6 +281,7 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
   const hasOwnLogger = runtime.logger !== ports.logger;
   const pluginRuntime = logger !== undefined || hasOwnLogger ? runtime : withStderrLogger(runtime);
   const prepared = await container.preparePlugins({
+    clientFactory: preset.clientFactory,
     runtime: pluginRuntime,
     entries: config.plugins,
     without,
@@ -285,7 +294,7 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
   const joined = new Promise<void>((resolve) => {
     onJoined = resolve;
   });
-  const clients = new EmbeddedClients();
+  const clients = new EmbeddedClients(preset.clientFactory);
   const agent = await openAgent({
     runtime,
     config,
@@ -326,7 +335,7 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
     url: base,
     dns: dns !== undefined && "host" in dns ? dns : undefined,
     joinAddress: gossip !== undefined && "host" in gossip ? formatAddress(gossip) : undefined,
-    consul: clients.create({ token: "" }),
+    consul: clients.create({}),
     createClient: (clientOptions) => clients.create(clientOptions),
     plugins: () => agent.plugins(),
     local: localOf(agent),

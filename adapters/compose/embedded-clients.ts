@@ -1,19 +1,35 @@
 /** Creates the clients of an embedded agent, and closes them before the agent leaves or stops. */
-import { parseOptions, parseSetting } from "../../core/config/arguments.ts";
+import { parseOptions } from "../../core/config/arguments.ts";
 import { assert } from "../../core/errors/errors.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
-import { string } from "../../core/values/rules.ts";
-import type { Client } from "../client/create.ts";
+import { defined, type Rules } from "../../core/values/rules.ts";
+import { type ClientFactory, clientRules, createPortableClient } from "../client/fetch/client.ts";
+import type { Client, ClientOptions } from "../client/fetch/types.ts";
 import { warnOnConsole } from "../client/transport.ts";
 import { createInProcessClient, disconnectedError } from "../plugin/support/client.ts";
+
+/**
+ * The options of `createClient` that apply inside an agent. Without `token`, the client has the
+ * agent's default token. `shutdownDelay` is 0 by default, and `shutdownTimeout` is 2 s.
+ */
+export type AgentClientOptions = Omit<ClientOptions, "address" | "fetch" | "handleSignals">;
+
+const { address: _address, fetch: _fetch, handleSignals: _handleSignals, ...sharedRules } = clientRules;
+// An unset variable must not fall back to the default token.
+const agentClientRules: Rules<AgentClientOptions> = { ...sharedRules, token: defined(sharedRules.token) };
 
 export class EmbeddedClients implements InternalPlugin {
   readonly kind = "internal";
   readonly name = "embedded-clients";
   /** The clients that have a watch, a lock or a registration. Idle ones can be collected. */
   readonly #active = new Set<Client>();
+  readonly #clientFactory: ClientFactory;
   #internals: InternalContext<undefined> | undefined;
   #isConnected = true;
+
+  constructor(clientFactory: ClientFactory = createPortableClient) {
+    this.#clientFactory = clientFactory;
+  }
 
   setup(internals: InternalContext<undefined>): Lifecycle {
     this.#internals = internals;
@@ -26,15 +42,15 @@ export class EmbeddedClients implements InternalPlugin {
   }
 
   /** Throws `config-invalid` if the options are wrong. */
-  create(options: { readonly token: string }): Client {
+  create(given: AgentClientOptions): Client {
     assert(this.#internals !== undefined, "the agent has been set up");
-    const { token } = parseOptions<typeof options>({ token: string }, options, "createClient");
-    // An unset variable must not fall back to the default token.
-    parseSetting(string, token, "createClient: options.token");
+    const options = parseOptions(agentClientRules, given, "createClient");
 
     const { client } = createInProcessClient(this.#internals, {
-      token,
+      token: "",
       onError: warnOnConsole,
+      ...options,
+      clientFactory: this.#clientFactory,
       intercept: (send) => (this.#isConnected ? send() : Promise.reject(disconnectedError())),
       onActiveChange: (isActive) => (isActive ? this.#active.add(client) : this.#active.delete(client)),
     });

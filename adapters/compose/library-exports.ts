@@ -8,5 +8,6 @@ export { AgentError, type AgentErrorOptions, type ErrorCode } from "../../core/e
 export type { KeyValueChanges, KeyValueStore, OpenKeyValueStore } from "../shared/storage/key-value-store.ts";
 export type { AgentLogger } from "./agent-logger.ts";
 export type { AgentHandle, CreateAgentOptions } from "./embed.ts";
+export type { AgentClientOptions } from "./embedded-clients.ts";
 export type { Feature } from "./left-out.ts";
 export type { BuiltInPlugin } from "./user-plugins.ts";

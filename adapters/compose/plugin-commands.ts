@@ -13,9 +13,10 @@ import { type Call, CommandError, type LoadedCommand, refuseArguments } from "..
 import type { CliContext } from "../../plugins/cli/context.ts";
 import type { Flag, Flags } from "../../plugins/cli/flags.ts";
 import { parseOptions } from "../client/arguments.ts";
-import { type Client, createClientParts } from "../client/create.ts";
+import { clientRules } from "../client/fetch/client.ts";
+import type { Client } from "../client/fetch/types.ts";
+import { createSocketClient } from "../client/mesh/client.ts";
 import { createAgentFetch } from "../client/node-http/agent-fetch.ts";
-import { clientRules } from "../client/transport.ts";
 import { type CommandContext, type CommandFlag, type PluginCommand, parseCommand } from "../plugin/extensions/commands.ts";
 import type { Plugin } from "../plugin/plugin.ts";
 import { describeThrown } from "../plugin/support/status.ts";
@@ -175,5 +176,5 @@ async function connect({ context, given, flags }: Call<Flags>): Promise<Client> 
 
   const consistency = "stale" in query ? "stale" : undefined;
   const options = { address: origin + pathPrefix, token, fetch, datacenter, consistency, shutdownDelay: 0 } as const;
-  return createClientParts(parseOptions(clientRules, options)).client;
+  return createSocketClient(parseOptions(clientRules, options), {}).client;
 }

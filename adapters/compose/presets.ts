@@ -48,8 +48,10 @@ const needsSockets = ({ name }: AnyPlugin): boolean => ["telemetry", "grpc", "su
 /** The preset of `createAgent`. */
 export async function embeddedPreset(createRuntime: Preset["createRuntime"]): Promise<Preset> {
   const plugins = await loadBuiltInPlugins();
+  const { createSocketClient } = await import("../client/mesh/client.ts");
   return {
     createRuntime,
+    clientFactory: createSocketClient,
     network,
     plugins: plugins.filter((plugin) => !needsSockets(plugin)),
     socketPlugins: plugins.filter(needsSockets),

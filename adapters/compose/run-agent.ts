@@ -203,7 +203,9 @@ async function preparePlugins(
     if (!hasUserPlugins) exitAtUncaughtError(output);
   }
   const uncaught = hasUserPlugins ? (await import("./loading/uncaught.ts")).catchUncaught(runtime) : undefined;
+  const clientFactory = hasUserPlugins ? (await import("../client/mesh/client.ts")).createSocketClient : undefined;
   return container.preparePlugins({
+    clientFactory,
     runtime,
     without,
     entries: config.plugins,

@@ -11,6 +11,7 @@ import { discoveryProviders } from "../../core/plugin/discovery.ts";
 import { type AnyPlugin, isInternalPlugin } from "../../core/plugin/host.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
+import type { ClientFactory } from "../client/fetch/client.ts";
 import { adaptProvider } from "../plugin/extensions/providers.ts";
 import { internalNameOf, PluginInstance, requiredPluginError, setupTimeout } from "../plugin/instance.ts";
 import { parsePlugin } from "../plugin/parse.ts";
@@ -39,6 +40,8 @@ export interface UserPluginsOptions {
   /** The blocks of the configuration. Each names one of those objects, or else a module. */
   readonly entries: readonly PluginEntry[];
   readonly loadModules: (entries: readonly PluginEntry[], takenNames: readonly string[]) => Promise<readonly LoadedModule[]>;
+  /** Creates the clients of the plugins. Default: that of a runtime without sockets. */
+  readonly clientFactory?: ClientFactory | undefined;
   /** The built-in features that the program leaves out. */
   readonly without?: readonly string[];
   /** The end of the error for a plugin that needs one of them. */
@@ -109,6 +112,7 @@ export async function preparePlugins(options: UserPluginsOptions): Promise<Prepa
         plugin,
         config,
         token: settings.token ?? "",
+        clientFactory: options.clientFactory,
         status,
         clock: runtime.clock,
         requireFeature: (feature, subject) => requireFeature(without, feature, subject, options.leftOutSuffix),

@@ -10,6 +10,7 @@ import { type ConfigSources, loadConfig } from "../../core/config/load.ts";
 import { AgentError } from "../../core/errors/errors.ts";
 import { checkTypes } from "../../core/plugin/check-types.ts";
 import { type Host, type Logger, type Runtime, uuid } from "../../core/ports/mod.ts";
+import { createSocketClient } from "../client/mesh/client.ts";
 import { memoryStorage } from "../shared/storage/memory.ts";
 import { AgentContainer } from "./container.ts";
 import { type Feature, requireConfiguredFeatures, withFeaturesOff } from "./left-out.ts";
@@ -29,6 +30,7 @@ export async function validatePlugins(config: AgentConfig, commandRuntime: Runti
   const { without } = program;
   const container = new AgentContainer({ runtime, plugins: [...(await loadBuiltInPlugins(without)), ...program.plugins] });
   const { plugins } = await container.preparePlugins({
+    clientFactory: createSocketClient,
     runtime,
     without,
     entries: config.plugins,

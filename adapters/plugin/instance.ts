@@ -15,6 +15,7 @@ import { type Clock, pause } from "../../core/ports/clock.ts";
 import { abortWith, CancelSource } from "../../core/time/cancel-source.ts";
 import { withTimeout } from "../../core/time/with-timeout.ts";
 import type { Millis } from "../../core/types/ids.ts";
+import { type ClientFactory, createPortableClient } from "../client/fetch/client.ts";
 import { addAuditSink } from "./extensions/audit-sinks.ts";
 import { addCheckType } from "./extensions/check-types.ts";
 import { addDnsZone } from "./extensions/dns-zones.ts";
@@ -47,6 +48,8 @@ interface PluginInstanceOptions {
   /** The block `config`, as the plugin's schema has returned it. */
   readonly config: unknown;
   readonly token: string;
+  /** Default: that of a runtime without sockets. */
+  readonly clientFactory?: ClientFactory | undefined;
   readonly status: StatusTracker;
   readonly clock: Clock;
   readonly requireFeature: PluginScope["requireFeature"];
@@ -94,6 +97,7 @@ export class PluginInstance implements InternalPlugin {
     const scope: PluginScope = {
       internals,
       status,
+      clientFactory: this.#options.clientFactory ?? createPortableClient,
       stopping: this.#stopping,
       requireFeature: this.#options.requireFeature,
       waitUntilRunning: () => this.waitUntilRunning(),

@@ -16,8 +16,8 @@ export type { Schema, SchemaIssue, SchemaResult, StandardSchema } from "./suppor
 
 // The client.
 
-export type { Client } from "../client/create.ts";
 export { ConsulError } from "../client/errors.ts";
+export type { Client } from "../client/fetch/types.ts";
 
 // HTTP routes and middleware.
 

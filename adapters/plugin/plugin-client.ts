@@ -91,7 +91,7 @@ export function createPluginClient(scope: PluginScope, token: string, isInSetup:
   };
 
   const onError = (error: Error): void => status.reportError("failed in a watch, lock or registration", error);
-  return createInProcessClient(internals, { token, intercept, onError });
+  return createInProcessClient(internals, { clientFactory: scope.clientFactory, token, intercept, onError });
 }
 
 function isTooEarly(error: ConsulError): boolean {

@@ -15,7 +15,7 @@ import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import type { PluginLogger } from "../../core/plugin/logger.ts";
 import type { SnapshotTargetProvider } from "../../core/plugin/server.ts";
 import type { AuditEvent } from "../../core/types/audit.ts";
-import type { Client } from "../client/create.ts";
+import type { Client } from "../client/fetch/types.ts";
 import type { CheckType } from "./extensions/check-types.ts";
 import type { PluginCommand } from "./extensions/commands.ts";
 import type { DnsZone } from "./extensions/dns-zones.ts";

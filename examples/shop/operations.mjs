@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { createClient } from "proconsul/fetch";
+import { createClient } from "proconsul/client";
 
 export const services = ["storefront", "orders", "payments"];
 const isWindows = process.platform === "win32";

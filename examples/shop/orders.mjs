@@ -1,6 +1,6 @@
 // Takes orders, in Express. The price is live configuration, and "payments" charges it.
 import express from "express";
-import { createClient } from "proconsul/fetch";
+import { createClient } from "proconsul/client";
 
 const version = process.env.VERSION ?? "v1";
 const host = process.env.BIND_ADDRESS ?? "127.0.0.1"; // An address that the callers can reach.

@@ -1,7 +1,7 @@
 // Charges customers, in Fastify. One of its instances, the leader, also runs the settlement job.
 import { setTimeout as sleep } from "node:timers/promises";
 import Fastify from "fastify";
-import { createClient } from "proconsul/fetch";
+import { createClient } from "proconsul/client";
 
 const version = process.env.VERSION ?? "v1";
 const host = process.env.BIND_ADDRESS ?? "127.0.0.1"; // An address that the callers can reach.

@@ -1,7 +1,7 @@
 // The front of the shop, in Hono. It places and looks up orders at the service "orders".
 import { createAdaptorServer } from "@hono/node-server";
 import { Hono } from "hono";
-import { createClient } from "proconsul/fetch";
+import { createClient } from "proconsul/client";
 
 const version = process.env.VERSION ?? "v1";
 const host = process.env.BIND_ADDRESS ?? "127.0.0.1"; // An address that the callers can reach.

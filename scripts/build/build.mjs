@@ -55,7 +55,7 @@ const sourceStamps = stampLines(sources.filter(existsSync));
 // finds either the complete old build or the complete new one.
 rmSync(outdir, { recursive: true, force: true });
 // The rendezvous server is one file without `node:` imports, because it also runs at the edge.
-const { rendezvous, client, fetch, web, edge, ...sharing } = entryPoints;
+const { rendezvous, client, "client-basic": basicClient, web, edge, ...sharing } = entryPoints;
 // Browsers and workerd have chunks of their own, which import no `node:` module either.
 await build({
   ...common,
@@ -75,18 +75,18 @@ await build({
 });
 const portable = { ...common, ...sourceMaps, outdir, platform: "neutral", splitting: false, banner: {} };
 await build({ ...portable, entryPoints: { rendezvous: "plugins/auto-join/rendezvous/mod.ts" } });
-await build({ ...portable, entryPoints: { fetch: "adapters/client/fetch/fetch.ts" }, minify: true });
-// Node, Bun and Deno load client-mesh.mjs, so this build needs none of their modules.
+await build({ ...portable, entryPoints: { client: "adapters/client/fetch/fetch.ts" }, minify: true });
+// The basic client is for web pages, so it needs no module of Node, Bun or Deno.
 const define = { "globalThis.process.getBuiltinModule": "undefined" };
-const portableClient = { ...portable, entryPoints: { client: "adapters/client/client.ts" }, minify: true, define };
-await build(portableClient);
+const basicClientBuild = { ...portable, entryPoints: { "client-basic": basicClient }, minify: true, define };
+await build(basicClientBuild);
 const { metafile } = await build({
   ...common,
   ...sourceMaps,
   plugins: [...common.plugins, trimBarrels, builtinsWithoutRequire],
   banner: {},
-  // Where there are sockets, the client also has `connect` and `serve`, and `fetch` has mutual TLS.
-  entryPoints: { ...sharing, "client-mesh": client, "fetch-mesh": fetch, "rendezvous-disk": rendezvous },
+  // Where there are sockets, the client has its own connections, and mutual TLS.
+  entryPoints: { ...sharing, "client-mesh": client, "rendezvous-disk": rendezvous },
   outdir,
   chunkNames: "chunks/[name]-[hash]",
   minifySyntax: true,
@@ -105,12 +105,12 @@ const commonJs = {
   lineLimit: 200,
   banner: { js: '"use strict";' },
 };
-await build({ ...portableClient, ...commonJs });
-await build({ ...portable, ...commonJs, entryPoints: [join(outdir, "fetch.mjs")], minify: true });
+await build({ ...basicClientBuild, ...commonJs });
+await build({ ...portable, ...commonJs, entryPoints: [join(outdir, "client.mjs")], minify: true });
 await build({
   ...portable,
   ...commonJs,
-  entryPoints: { "client-mesh": client, "fetch-mesh": fetch },
+  entryPoints: { "client-mesh": client },
   platform: "node",
   // `createRequire` also takes a path, and the client only compares it.
   define: { "import.meta.url": "__filename" },

@@ -9,8 +9,10 @@ import { isBuiltin } from "node:module";
 export const builtinsWithoutRequire = {
   name: "builtins",
   setup(program) {
-    program.onResolve({ filter: /^[a-z]/ }, ({ kind, path }) => {
-      const isRequiredBuiltin = kind === "require-call" && isBuiltin(path);
+    program.onResolve({ filter: /^[a-z]/ }, ({ kind, path, importer }) => {
+      // Every embedded agent loads agent-base. On Node, `import` of node:http also loads undici.
+      const isRequired = kind === "require-call" || /[\\/]agent-base[\\/]/.test(importer);
+      const isRequiredBuiltin = isRequired && isBuiltin(path);
       // A library may import `createRequire` itself, as jiti does.
       const hasCreateRequire = path === "node:module" || path === "module";
       return isRequiredBuiltin || hasCreateRequire ? { path, namespace: "builtin" } : undefined;

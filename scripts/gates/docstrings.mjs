@@ -11,7 +11,7 @@ const lineStartPattern = /^ *\* ?/gm;
 const examplePattern = /^@example\n(.*?)(?=^@|\/$(?!\n))/gms;
 
 /** The examples of the client's methods use a client without creating it. */
-const declaredClient = 'declare global { const consul: import("proconsul/fetch").NodeFetchClient; }';
+const declaredClient = 'declare global { const consul: import("proconsul/client").Client; }';
 
 /** Writes each example to a module that is named after its place. Returns their folder. */
 export function writeExamples(files) {

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import type { ClientOptions } from "../../adapters/client/client.ts";
+import type { BasicClientOptions } from "../../adapters/client/basic.ts";
 import { withEnvironment } from "../../adapters/client/mesh/environment.ts";
 import { assert, it } from "../support/harness.ts";
 import { waitLimit } from "../support/wait-limit.ts";
@@ -11,7 +11,7 @@ it("the client sends the requests of a shutdown while its queue to the agent is 
   const server = createServer(({ method }, response) => method === "PUT" && response.end("true"));
   await once(server.listen(0, "127.0.0.1"), "listening");
   const api = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`;
-  const fetchFromAgent = withEnvironment<ClientOptions>({}).fetch!;
+  const fetchFromAgent = withEnvironment<BasicClientOptions>({}).fetch!;
   const stop = new AbortController();
   const burst = Promise.allSettled(Array.from({ length: 40 }, () => fetchFromAgent(`${api}/kv/a`, { signal: stop.signal })));
   try {

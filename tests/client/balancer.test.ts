@@ -1,8 +1,8 @@
-/** The limits of ejections and retries in `proconsul/fetch`, and the events that report them. */
+/** The limits of ejections and retries in `proconsul/client`, and the events that report them. */
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import type { RequestListener } from "node:http";
 import { after, before } from "node:test";
-import type { AttemptEvent, EjectionEvent } from "../../adapters/client/mesh/fetch.ts";
+import type { AttemptEvent, EjectionEvent } from "../../adapters/client/mesh/mesh.ts";
 import { codeOf, createSite, timeoutPattern } from "../adapters/fetch/suite.ts";
 import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
@@ -18,7 +18,7 @@ function record<Message>(name: string) {
   return { messages, [Symbol.dispose]: () => void unsubscribe(`proconsul:${name}`, listener) };
 }
 
-describe("the balancer of proconsul/fetch", () => {
+describe("the balancer of consul.fetch", () => {
   let agent: AgentHandle;
   before(async () => {
     agent = await createAgent({ config: { connect: { enabled: true } } });

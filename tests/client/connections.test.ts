@@ -8,7 +8,7 @@ import os from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TLSSocket } from "node:tls";
-import { createClient, type FetchClientOptions } from "../../adapters/client/mesh/fetch.ts";
+import { type ClientOptions, createClient } from "../../adapters/client/mesh/mesh.ts";
 import { platform } from "../../adapters/client/mesh/platform.ts";
 import type { Route } from "../../adapters/client/node-http/dial.ts";
 import { Pool } from "../../adapters/client/node-http/pool.ts";
@@ -39,7 +39,7 @@ const echo: http.RequestListener = ({ socket, headers, url }, response) => {
   response.end(JSON.stringify(words.filter(Boolean).join(" ")));
 };
 
-function clientWith(variables: Record<string, string>, options: FetchClientOptions = {}) {
+function clientWith(variables: Record<string, string>, options: ClientOptions = {}) {
   const { env } = process;
   process.env = Object.fromEntries(
     Object.entries(variables).map(([name, value]) => [/PROXY/.test(name) ? name : `CONSUL_${name}`, value]),
@@ -133,7 +133,7 @@ itWithCleanup("the client sends 16 requests to an agent at once, besides heartbe
   await Promise.all(calls);
 });
 
-async function startService(test: Cleanup, server: Server, options: FetchClientOptions = {}) {
+async function startService(test: Cleanup, server: Server, options: ClientOptions = {}) {
   const agent = new FakeAgent();
   const { port, sockets } = await listen(test, server);
   const consul = createClient({

@@ -12,11 +12,11 @@ import undici from "undici/index.js";
 import { createClient as createPortableClient } from "../../adapters/client/fetch/fetch.ts";
 import { rewriteLocation } from "../../adapters/client/fetch/redirect.ts";
 import { serviceUrlOf } from "../../adapters/client/fetch/service-url.ts";
-import { connect, serve } from "../../adapters/client/mesh/mesh.ts";
 import { createSite } from "../adapters/fetch/suite.ts";
 import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { serveAs, upstreamOf } from "../support/mesh-client.ts";
 import { waitLimit } from "../support/wait-limit.ts";
 
 const headers = { authorization: "a", cookie: "b", "x-consul-token": "c" };
@@ -73,10 +73,10 @@ describe("consul.fetch and the Fetch standard", () => {
 
   it("consul.fetch keeps mutual TLS for a redirect within the service, and shows no other service its certificate", async () => {
     const options = { consul: { address: agent.url!, timeout: waitLimit, shutdownDelay: 0 }, address: "127.0.0.1" };
-    const respond: Parameters<typeof serve>[1] = ({ url }, caller) =>
-      url.includes("?") ? Response.redirect(url.split("?")[1]!) : new Response(caller.service);
-    await using _front = await serve("front", respond, options);
-    await using bank = await serve("bank", respond, options);
+    const respond: Parameters<typeof serveAs>[1] = ({ url }, { peer }) =>
+      url.includes("?") ? Response.redirect(url.split("?")[1]!) : new Response(peer.service);
+    await using _front = await serveAs("front", respond, options);
+    await using bank = await serveAs("bank", respond, options);
     using site = createSite(agent.url!, { as: "web" });
     await site.reaches("http://bank/", "web");
     await site.reaches("https://front/?http://front/", "web");
@@ -93,14 +93,14 @@ describe("consul.fetch and the Fetch standard", () => {
     assert.ok(Object.keys(counts).every((text) => text.startsWith("leader")) && counts.leader, JSON.stringify(counts));
   });
 
-  it("connect().fetch verifies integrity, and refuses a redirect if it is told to", async () => {
+  it("consul.fetch with mutual TLS verifies integrity, and refuses a redirect if it is told to", async () => {
     const consul = { address: agent.url!, timeout: waitLimit, shutdownDelay: 0 };
     const respond = ({ url }: Request) => (url.endsWith("/old") ? Response.redirect("http://moved/") : new Response("a"));
-    await using _server = await serve("moved", respond, { consul, address: "127.0.0.1" });
-    await using upstream = await connect("moved", { consul, as: "web" });
+    await using _server = await serveAs("moved", respond, { consul, address: "127.0.0.1" });
+    await using upstream = upstreamOf("moved", { consul, as: "web" });
     const integrity = `sha256-${createHash("sha256").update("a").digest("base64")}`;
     assert.equal(await (await upstream.fetch("/", { integrity, redirect: "error" })).text(), "a");
-    assert.equal((await upstream.fetch("/old")).status, 302);
+    assert.equal((await upstream.fetch("/old", { redirect: "manual" })).status, 302);
     await assert.rejects(upstream.fetch("/", { integrity: "sha256-a" }), /TypeError.*does not match/);
     await assert.rejects(upstream.fetch("/old", { redirect: "error" }), /TypeError.*answered 302/);
   });

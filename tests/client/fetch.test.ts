@@ -1,8 +1,9 @@
-/** `proconsul/fetch` before our agent, on the `fetch`, the TLS and the servers of the runtime. */
+/** `proconsul/client` before our agent, on the `fetch`, the TLS and the servers of the runtime. */
 import { after, before } from "node:test";
 import { Hono } from "hono";
-import type { HttpServer } from "../../adapters/client/mesh/fetch.ts";
+import type { HttpServer } from "../../adapters/client/mesh/mesh.ts";
 import { createCertificateRenewal } from "../../adapters/client/mesh/renewal.ts";
+import { createTransport } from "../../adapters/client/transport.ts";
 import { cases, codeOf, createSite } from "../adapters/fetch/suite.ts";
 import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
@@ -20,7 +21,7 @@ function countRequests() {
   return requests;
 }
 
-describe("proconsul/fetch", () => {
+describe("consul.fetch", () => {
   let agent: AgentHandle;
   before(async () => {
     agent = await createAgent({ config: { connect: { enabled: true } } });
@@ -33,7 +34,7 @@ describe("proconsul/fetch", () => {
       await run(site, agent.url!);
     });
 
-  it("proconsul/fetch applies a router's header changes, and pins a header value to an instance by ring_hash", async () => {
+  it("consul.fetch applies a router's header changes, and pins a header value to an instance by ring_hash", async () => {
     using site = createSite(agent.url!);
     for (const id of ["s1", "s2", "s3"]) await site.start("sticky", id);
     await site.configure("service-defaults", "sticky", { Protocol: "http" });
@@ -52,7 +53,7 @@ describe("proconsul/fetch", () => {
     ["maglev", "cookie"],
     ["ring_hash", "query_parameter"],
   ])
-    it(`proconsul/fetch sends requests with the same ${Field} to the same instance under ${Policy}`, async () => {
+    it(`consul.fetch sends requests with the same ${Field} to the same instance under ${Policy}`, async () => {
       using site = createSite(agent.url!);
       const name = `by-${Field!.slice(0, 5)}`;
       for (const id of ["1", "2"]) await site.start(name, name + id, {}, (_, response) => response.end(id));
@@ -67,7 +68,7 @@ describe("proconsul/fetch", () => {
       assert.deepEqual([...pairs].sort(), ["11", "22"]);
     });
 
-  it("proconsul/fetch picks instances randomly under `random`, and avoids a busy one under `least_request`", async () => {
+  it("consul.fetch picks instances randomly under `random`, and avoids a busy one under `least_request`", async () => {
     using site = createSite(agent.url!);
     let hold: ((release: () => void) => void) | undefined;
     for (const Policy of ["random", "least_request"]) {
@@ -91,7 +92,7 @@ describe("proconsul/fetch", () => {
     assert.deepEqual(counts, { [(await busy) === "a" ? "b" : "a"]: 20 });
   });
 
-  it("proconsul/fetch retries the statuses in a route's RetryOn for GET, but never for POST", async () => {
+  it("consul.fetch retries the statuses in a route's RetryOn for GET, but never for POST", async () => {
     using site = createSite(agent.url!);
     let arrivals = 0;
     await site.start("moody", "moody", {}, ({ url }, response) => {
@@ -114,7 +115,7 @@ describe("proconsul/fetch", () => {
         }
   });
 
-  it("proconsul/fetch fails over to another datacenter when the local instance turns critical", async () => {
+  it("consul.fetch fails over to another datacenter when the local instance turns critical", async () => {
     using site = createSite(agent.url!);
     const [wan] = await site.consul.request<{ Addr: string; Port: number }[]>("/v1/agent/members", { query: { wan: 1 } });
     await using other = await createAgent({ config: { datacenter: "dc2", retry_join_wan: [`${wan!.Addr}:${wan!.Port}`] } });
@@ -127,7 +128,7 @@ describe("proconsul/fetch", () => {
     await site.reaches("http://global/", "far");
   });
 
-  it("proconsul/fetch without Connect stops idle watches, and uses the last instances while the agent is down", async () => {
+  it("consul.fetch without Connect stops idle watches, and uses the last instances while the agent is down", async () => {
     await using own = await createAgent({ config: { connect: { enabled: false } } });
     const requests = countRequests();
     using site = createSite(own.url!, { idleTimeout: 1, fetch: requests.fetch });
@@ -139,7 +140,7 @@ describe("proconsul/fetch", () => {
     assert.equal(await codeOf(site.said("http://never-seen/")), "unavailable");
   });
 
-  it("proconsul/fetch keeps at most 30 blocking queries open", async () => {
+  it("consul.fetch keeps at most 30 blocking queries open", async () => {
     const requests = countRequests();
     using site = createSite(agent.url!, { idleTimeout: waitLimit, fetch: requests.fetch });
     for (let at = 0; at < 15; at++) assert.equal(await codeOf(site.said(`http://name${at}/`)), "unknown-service");
@@ -149,7 +150,7 @@ describe("proconsul/fetch", () => {
     );
   });
 
-  it("proconsul/fetch serves concurrent first requests to more services than its watch limit covers", async () => {
+  it("consul.fetch serves concurrent first requests to more services than its watch limit covers", async () => {
     await using own = await createAgent({ config: { connect: { enabled: true }, limits: { http_max_conns_per_client: 1000 } } });
     using site = createSite(own.url!);
     const { port } = await site.start("many", "many");
@@ -161,11 +162,14 @@ describe("proconsul/fetch", () => {
   it("createCertificateRenewal() keeps watching certificates when a request from before suspend() fails late", async () => {
     const requests = countRequests();
     let fail: ((error: Error) => void) | undefined;
-    const sender = createCertificateRenewal("late", {
-      address: agent.url!,
-      timeout: waitLimit,
-      fetch: (url, init) => (fail ? requests.fetch(url, init) : new Promise((_, reject) => (fail = reject))),
-    });
+    const sender = createCertificateRenewal(
+      "late",
+      createTransport({
+        address: agent.url!,
+        timeout: waitLimit,
+        fetch: (url, init) => (fail ? requests.fetch(url, init) : new Promise((_, reject) => (fail = reject))),
+      }),
+    );
     const overtaken = sender.prepare();
     await waitFor(async () => fail, Boolean);
     sender.suspend();
@@ -177,7 +181,7 @@ describe("proconsul/fetch", () => {
   });
 
   for (const enabled of [true, false])
-    it(`proconsul/fetch distinguishes denied from unknown services, and never leaks its token (Connect ${enabled})`, async () => {
+    it(`consul.fetch distinguishes denied from unknown services, and never leaks its token (Connect ${enabled})`, async () => {
       const acl = { enabled: true, default_policy: "deny", tokens: { initial_management: "root" } };
       await using own = await createAgent({ config: { acl, connect: { enabled } } });
       using root = createSite(own.url!, { token: "root" });
@@ -198,7 +202,7 @@ describe("proconsul/fetch", () => {
       await site.reaches("http://open/", "permission-denied");
     });
 
-  it("register() of proconsul/fetch accepts a Bun or Deno server, but rejects a bare Hono app", async () => {
+  it("register() of proconsul/client accepts a Bun or Deno server, but rejects a bare Hono app", async () => {
     using site = createSite(agent.url!);
     const app = new Hono().get("/", (context) => context.text("hono"));
     assert.equal(await codeOf(site.consul.register(app as never, { name: "hono" })), "bad-request");

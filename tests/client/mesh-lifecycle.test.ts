@@ -1,11 +1,12 @@
-/** `connect`, `serve` and the option `as` end all that they start. */
+/** `serve` and the option `as` end all that they start. */
 import { after, before } from "node:test";
-import { createClient } from "../../adapters/client/mesh/fetch.ts";
-import { type ConsulError, connect, serve } from "../../adapters/client/mesh/mesh.ts";
+import { type ConsulError, createClient } from "../../adapters/client/mesh/mesh.ts";
 import { createCertificateRenewal } from "../../adapters/client/mesh/renewal.ts";
+import { createTransport } from "../../adapters/client/transport.ts";
 import { silence, status } from "../adapters/client/fake-agent.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { dial, startMesh, type TestMesh } from "../support/mesh.ts";
+import { serveAs, upstreamOf } from "../support/mesh-client.ts";
 import { waitFor } from "../support/wait-limit.ts";
 
 let mesh: TestMesh;
@@ -40,11 +41,11 @@ describe("the life cycle of the client in the mesh", () => {
   });
   after(() => mesh.agent.stop());
 
-  it("closing serve() lets a running request finish, and closing connect() ends its calls and watches", async () => {
+  it("closing serve() lets a running request finish, and leaves no watch and no signal listener", async () => {
     const { consul, untilOpen, errors } = observe();
     let closing: Promise<void> | undefined;
     const listeners = process.listenerCount("SIGTERM");
-    const server = await serve(
+    const server = await serveAs(
       "a b",
       async ({ url }) => {
         if (url.endsWith("nothing")) return undefined as never;
@@ -61,16 +62,13 @@ describe("the life cycle of the client in the mesh", () => {
       },
       { consul: { ...consul, shutdownTimeout: consul.timeout } },
     );
-    const upstream = await connect("a b", { as: "web", consul });
-    await untilOpen(4);
+    await using upstream = upstreamOf("a b", { as: "web", consul: mesh.consul });
+    await untilOpen(2);
     assert.deepEqual([(await upstream.fetch("/nothing")).status, Object(errors[0]).code], [500, "bad-request"]);
     await assert.rejects(upstream.fetch("/", { signal: AbortSignal.abort("stop") }), /^stop$/);
     const response = await upstream.fetch("/a");
-    assert.deepEqual([response.url, await response.text()], [`https://${address}:${server.port}/a`, "https://service/a"]);
+    assert.deepEqual([response.url, await response.text()], ["http://a%20b/a", "https://service/a"]);
     await closing;
-    await using _next = await serve("a b", () => new Response(), { consul: { ...mesh.consul, handleSignals: false }, address });
-    await upstream.close();
-    await assert.rejects(upstream.fetch("/"), { code: "unavailable" });
     await untilOpen(0);
     assert.deepEqual(process.listenerCount("SIGTERM"), listeners);
   });
@@ -84,23 +82,36 @@ describe("the life cycle of the client in the mesh", () => {
       port = JSON.parse(`${body}`).port;
       return status(403);
     };
-    await assert.rejects(serve("web", silence, { consul: observed.consul, address }), { status: 403 });
+    await assert.rejects(serveAs("web", silence, { consul: observed.consul, address }), { status: 403 });
     await assert.rejects(dial(port));
     const taken = { consul: mesh.consul, address, port: new URL(mesh.consul.address).port };
     await assert.rejects(
-      serve("web", silence, taken),
+      serveAs("web", silence, taken),
       ({ code, message, cause }: ConsulError) =>
         code === "unavailable" && message.startsWith("Cannot serve") && cause instanceof Error,
     );
     assert.deepEqual(process.listenerCount("SIGTERM"), listeners);
-    for (const call of [() => serve("", silence), () => connect("", { as: "a" })]) await assert.rejects(call, /service must/);
-    await assert.rejects(connect("a", {} as never), { code: "bad-request", message: /needs a name/ });
-    await using far = await connect("a", { as: "b", datacenter: "nowhere", consul: mesh.consul });
-    await assert.rejects(far.fetch("/"), { status: 500 });
+  });
+
+  it("closing a server keeps its client's other servers, and closing the client ends them", async () => {
+    const { consul: options, untilOpen } = observe();
+    const consul = createClient({ ...options, as: "twin" });
+    const first = await consul.serve(silence, { address });
+    const second = await consul.serve(silence, { address });
+    const registered = async () => Object.keys(await consul.request<object>("/v1/agent/services"));
+
+    await first.close();
+    assert.deepEqual(await registered(), [second.id]);
+    await assert.rejects(dial(first.port));
+
+    await consul.close();
+    assert.deepEqual(await registered(), []);
+    await assert.rejects(dial(second.port));
+    await untilOpen(0);
   });
 
   it("a client with `as` stops renewing its certificates at close(), also if that overtakes its first call", async () => {
-    await using _server = await serve("db", () => new Response(), { consul: mesh.consul, address });
+    await using _server = await serveAs("db", () => new Response(), { consul: mesh.consul, address });
     const observed = observe();
     const consul = createClient({ ...observed.consul, as: "web", idleTimeout: Infinity });
     await consul.fetch("http://db/");
@@ -120,7 +131,7 @@ describe("the life cycle of the client in the mesh", () => {
 
   it("the renewal of certificates keeps the last ones while the agent fails or is slow, but not after a refusal", async () => {
     const observed = observe();
-    const { prepare, suspend } = createCertificateRenewal("web", observed.consul);
+    const { prepare, suspend } = createCertificateRenewal("web", createTransport(observed.consul));
     const first = await prepare();
     assert.ok((await prepare()) === first);
     suspend();

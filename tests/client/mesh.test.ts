@@ -1,7 +1,6 @@
-/** `connect` and `serve` of `proconsul/client`, on the TLS of the runtime. */
+/** The mutual TLS of `proconsul/client`, on the TLS of the runtime. */
 import { after, before } from "node:test";
-import { createClient as createFetchClient } from "../../adapters/client/mesh/fetch.ts";
-import { connect, createClient, type Handler, serve } from "../../adapters/client/mesh/mesh.ts";
+import { createClient, type Handler } from "../../adapters/client/mesh/mesh.ts";
 import { createClock } from "../../adapters/node-api/system/clock.ts";
 import { createTls } from "../../adapters/node-api/tls/tls.ts";
 import { certificates } from "../../adapters/shared/crypto/certificates.ts";
@@ -14,21 +13,22 @@ import { createAgent } from "../support/embedded.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { believedCallers, believedServers, dial, startMesh, type TestMesh } from "../support/mesh.ts";
+import { serveAs, upstreamOf } from "../support/mesh-client.ts";
 import { waitFor, waitLimit } from "../support/wait-limit.ts";
 
-describe("connect and serve", () => {
+describe("fetch and serve with mutual TLS", () => {
   let mesh: TestMesh;
   before(async () => {
     mesh = await startMesh();
   });
   after(() => mesh.agent.stop());
 
-  const naming: Handler = (_request, caller) => new Response(caller.service);
-  const offer = (name: string, handler = naming) => serve(name, handler, { consul: mesh.consul, address: "127.0.0.1" });
-  const reach = (name: string, as = "web") => connect(name, { as, consul: mesh.consul });
+  const naming: Handler = (_request, { peer }) => new Response(peer.service);
+  const offer = (name: string, handler = naming) => serveAs(name, handler, { consul: mesh.consul, address: "127.0.0.1" });
+  const reach = (name: string, as = "web") => upstreamOf(name, { as, consul: mesh.consul });
   const said = async (response: Promise<Response>) => (await response).text();
 
-  it("mesh connect() and serve() carry method, path, headers, cookies, status and large bodies", async () => {
+  it("mesh fetch() and serve() carry method, path, headers, cookies, status and large bodies", async () => {
     const cookies = ["a=1; Expires=Wed, 21 Oct 2099 07:28:00 GMT", "b=2"];
     await using _server = await offer("echo", ({ method, url, headers, body }) => {
       if (method === "DELETE") return new Response(null, { status: 204 });
@@ -43,7 +43,7 @@ describe("connect and serve", () => {
     assert.deepEqual([response.status, response.headers.get("seen")], [418, "POST https://echo/a?b=c 1"]);
     assert.deepEqual(response.headers.getSetCookie(), cookies);
     assert.ok((await response.text()) === body);
-    assert.equal((await echo.fetch(new Request("http://elsewhere.invalid", { method: "DELETE" }))).status, 204);
+    assert.equal((await echo.fetch("/", { method: "DELETE" })).status, 204);
     assert.equal(await said(echo.fetch("/")), "Internal Server Error");
   });
 
@@ -51,7 +51,7 @@ describe("connect and serve", () => {
     const body = JSON.stringify({ Kind: "service-defaults", Name: "declared", Protocol: "http2" });
     assert.equal((await said(fetch(`${mesh.agent.url}/v1/config`, { method: "PUT", body }))).trim(), "true");
     await using _server = await offer("declared");
-    await using client = createFetchClient({ ...mesh.consul, as: "web" });
+    await using client = createClient({ ...mesh.consul, as: "web" });
     assert.equal(await said(client.fetch("http://declared/")), "web");
   });
 
@@ -68,7 +68,7 @@ describe("connect and serve", () => {
     assert.equal((await form.fetch("/")).status, 500);
   });
 
-  it("mesh connect() streams a response until the request's signal aborts", async () => {
+  it("mesh fetch() streams a response until the request's signal aborts", async () => {
     const endless: Handler = ({ signal }) => {
       const start = (queue: ReadableStreamDefaultController) => {
         queue.enqueue(utf8("first"));
@@ -99,15 +99,15 @@ describe("connect and serve", () => {
     await waitFor(async () => isStopped, Boolean);
   });
 
-  it("mesh connect() and serve() work under an externally signed root, and leaves expire no later than it", async () => {
+  it("mesh fetch() and serve() work under an externally signed root, and leaves expire no later than it", async () => {
     const validity = { notBefore: 0, notAfter: Date.now() + 3_600_000 };
     const corporateCa = await certificates.createAuthority({ commonName: "company", ...validity });
     const { publicKey, privateKey: private_key } = await certificates.createKeys();
     const root_cert = await certificates.issueIntermediate(corporateCa, publicKey, { commonName: "mesh", ...validity });
     await using agent = await createAgent({ config: { connect: { enabled: true, ca_config: { private_key, root_cert } } } });
     const consul = { ...mesh.consul, address: agent.url };
-    await using _server = await serve("db", naming, { consul, address: "127.0.0.1" });
-    await using db = await connect("db", { as: "web", consul });
+    await using _server = await serveAs("db", naming, { consul, address: "127.0.0.1" });
+    await using db = upstreamOf("db", { as: "web", consul });
     assert.equal(await said(db.fetch("/")), "web");
     assert.ok((await connectOf(agent).leafCertificates.read("web")).leaf.notAfter <= validity.notAfter);
   });
@@ -127,7 +127,7 @@ describe("connect and serve", () => {
     assert.deepEqual([head.status, head.keeps], [403, false]);
   });
 
-  it("mesh connect() presents the right identity for each `as` name within one process", async () => {
+  it("mesh fetch() presents the right identity for each `as` name within one process", async () => {
     await using _server = await offer("mirror");
     for (const name of ["a", "b", "a", "c, d'e"]) {
       await using mirror = await reach("mirror", name);
@@ -138,7 +138,7 @@ describe("connect and serve", () => {
   it("mesh serve() enforces a new deny intention on an open connection, and returns 503 while the agent fails", async () => {
     let isDown = false;
     const failing = async (url: string, init: RequestInit) => (isDown ? new Response("", { status: 500 }) : fetch(url, init));
-    await using _server = await serve("bank", naming, { consul: { ...mesh.consul, fetch: failing }, address: "127.0.0.1" });
+    await using _server = await serveAs("bank", naming, { consul: { ...mesh.consul, fetch: failing }, address: "127.0.0.1" });
     await using bank = await reach("bank");
     assert.equal(await said(bank.fetch("/")), "web");
     isDown = true;
@@ -150,7 +150,7 @@ describe("connect and serve", () => {
   });
 
   it("mesh serve() rejects a denied caller with 403 before checking the body size", async () => {
-    await using _server = await serve("small", naming, { consul: mesh.consul, address: "127.0.0.1", bodyBytesMax: 1 });
+    await using _server = await serveAs("small", naming, { consul: mesh.consul, address: "127.0.0.1", bodyBytesMax: 1 });
     await using small = await reach("small");
     const status = async (bytes: number) => (await small.fetch("/", { method: "POST", body: new Uint8Array(bytes) })).status;
     assert.equal(await status(2), 413);
@@ -158,39 +158,17 @@ describe("connect and serve", () => {
     assert.deepEqual([await status(2), await status(4 << 20)], [403, 403]);
   });
 
-  it("mesh connect() skips a dead instance, and reports when no instance exists or is reachable", async () => {
+  it("mesh fetch() skips a dead instance, and reports when no instance exists or is reachable", async () => {
     await using spare = await reach("spare");
     const [dead, misspelt] = await freePorts(2);
     await mesh.list("SPARE", misspelt!);
     await assert.rejects(spare.fetch("/"), { code: "no-instance" });
     await mesh.list("spare", dead!);
-    await assert.rejects(spare.fetch("/"), { code: "unavailable", message: /connection refused/ });
+    const outcome = () => said(spare.fetch("/")).catch(String);
+    await waitFor(outcome, (text) => text.includes("connection refused"));
     await using _server = await offer("spare");
+    await waitFor(outcome, (text) => text === "web");
     for (let calls = 0; calls < 12; calls++) assert.equal(await said(spare.fetch("/")), "web");
-    await assert.rejects(connect("spare", { as: "web", consul: `127.0.0.1:${dead}` }), /Does an agent run there/);
-  });
-
-  it("mesh connect() stops using a fallback instance once it becomes unhealthy", async () => {
-    await using server = await offer("shift");
-    const [dead] = await freePorts(1);
-    await mesh.list("shift", dead!);
-    const Service = { Service: "shift", Near: `n${dead}` };
-    await mesh.client.request("/v1/query", { method: "POST", body: { Name: "dead-first", Service } });
-    await using shift = await connect("dead-first", { as: "web", query: true, consul: mesh.consul });
-    assert.equal(await said(shift.fetch("/")), "web");
-    await mesh.put(`/v1/agent/service/maintenance/${server.id}?enable=true`, {});
-    await waitFor(
-      () => mesh.client.request<unknown[]>("/v1/health/connect/shift?passing"),
-      ({ length }) => length === 1,
-    );
-    await assert.rejects(shift.fetch("/"), { code: "unavailable", message: /connection refused/ });
-  });
-
-  it("mesh connect() finds instances through a prepared query", async () => {
-    await using _server = await offer("store");
-    await mesh.client.request("/v1/query", { method: "POST", body: { Name: "nearest", Service: { Service: "store" } } });
-    await using store = await connect("nearest", { as: "web", query: true, consul: mesh.consul });
-    assert.equal(await said(store.fetch("/")), "web");
   });
 
   it("mesh serve() under default-deny ACLs needs a service identity, and its callers an allow intention", async () => {
@@ -203,15 +181,15 @@ describe("connect and serve", () => {
       return holding((await request<{ SecretID: string }>("/v1/acl/token", { method: "PUT", body })).SecretID);
     };
     const consul = await being("web");
-    await assert.rejects(serve("db", naming, { consul }), { code: "permission-denied", status: 403 });
-    await using _server = await serve("db", naming, { consul: await being("db"), address: "127.0.0.1" });
-    await using db = await connect("db", { as: "web", consul });
+    await assert.rejects(serveAs("db", naming, { consul }), { code: "permission-denied", status: 403 });
+    await using _server = await serveAs("db", naming, { consul: await being("db"), address: "127.0.0.1" });
+    await using db = upstreamOf("db", { as: "web", consul });
     assert.equal((await db.fetch("/")).status, 403);
     await request("/v1/connect/intentions/exact?source=web&destination=db", { method: "PUT", body: { Action: "allow" } });
     assert.equal(await said(db.fetch("/")), "web");
   });
 
-  it("mesh connect() sends no data to a server that impersonates the service (CVE-2021-32574)", async () => {
+  it("mesh fetch() sends no data to a server that impersonates the service (CVE-2021-32574)", async () => {
     await using vault = await reach("vault");
     assert.deepEqual(await believedServers(mesh, "vault", () => vault.fetch("/")), ["the true holder"]);
   });
@@ -225,7 +203,7 @@ describe("connect and serve", () => {
     assert.deepEqual(await believedCallers(mesh, server.port, () => served), ["the true holder", "another datacenter"]);
   });
 
-  it("mesh connect() and serve() keep working across a CA rotation, and trust the new root", async () => {
+  it("mesh fetch() and serve() keep working across a CA rotation, and trust the new root", async () => {
     let served = 0;
     await using old = await offer("old", () => new Response(`${++served}`));
     await using fromOld = await reach("young", "old");

@@ -9,11 +9,11 @@ import { createClient as createRedis } from "redis";
 // Under the bare name, Bun has a module of its own, without dispatchers.
 import undici from "undici/index.js";
 import { WebSocket, WebSocketServer } from "ws";
-import { serve } from "../../adapters/client/mesh/mesh.ts";
 import { createSite } from "../adapters/fetch/suite.ts";
 import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { serveAs } from "../support/mesh-client.ts";
 import { needsRedis, startRedis } from "../support/redis.ts";
 import { waitFor, waitLimit } from "../support/wait-limit.ts";
 
@@ -95,7 +95,7 @@ async function startListedRedis(site: Site, service: string) {
   return startRedis("", port);
 }
 
-describe("other clients with the discovery of proconsul/fetch", () => {
+describe("other clients with the discovery of consul.fetch", () => {
   let agent: AgentHandle;
   before(async () => {
     agent = await createAgent({ config: { connect: { enabled: true } } });
@@ -142,7 +142,7 @@ describe("other clients with the discovery of proconsul/fetch", () => {
 
   it("httpAgent() uses mutual TLS under `as`, and the clients that cannot are refused", async () => {
     const consul = { address: agent.url!, timeout: waitLimit, shutdownDelay: 0 };
-    await using _server = await serve("safe", (_, caller) => new Response(caller.service), { consul, address: "127.0.0.1" });
+    await using _server = await serveAs("safe", (_, { peer }) => new Response(peer.service), { consul, address: "127.0.0.1" });
     using site = createSite(agent.url!, { as: "web" });
     await site.reaches("http://safe/", "web");
     const post = httpClients.axios!(site.consul);

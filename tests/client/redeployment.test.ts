@@ -1,9 +1,9 @@
-/** `proconsul/fetch` under load. It is too slow to run for each mutant of scripts/mutate. */
+/** `proconsul/client` under load. It is too slow to run for each mutant of scripts/mutate. */
 import { createSite } from "../adapters/fetch/suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, it } from "../support/harness.ts";
 
-it("proconsul/fetch fails none of 10,000 requests while instances are killed and redeployed", async () => {
+it("consul.fetch fails none of 10,000 requests while instances are killed and redeployed", async () => {
   await using agent = await createAgent({ config: { connect: { enabled: true } } });
   using site = createSite(agent.url!);
   const running = await Promise.all(["a", "b", "c"].map((id) => site.start("fleet", id)));

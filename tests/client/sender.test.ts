@@ -1,4 +1,4 @@
-/** The attempts of `proconsul/fetch` on the sockets of the runtime, without an agent. */
+/** The attempts of `proconsul/client` on the sockets of the runtime, without an agent. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { once } from "node:events";
 import http, { type RequestListener } from "node:http";
@@ -9,8 +9,9 @@ import { brotliCompressSync, gzipSync } from "node:zlib";
 import { toRequestInit } from "../../adapters/client/fetch/request-init.ts";
 import type { Destination } from "../../adapters/client/fetch/sending.ts";
 import type { InstanceTlsOptions } from "../../adapters/client/fetch/types.ts";
-import { createClient } from "../../adapters/client/mesh/fetch.ts";
+import { createClient } from "../../adapters/client/mesh/mesh.ts";
 import { createSocketSender } from "../../adapters/client/mesh/sender.ts";
+import { createTransport } from "../../adapters/client/transport.ts";
 import { text, utf8 } from "../../core/values/bytes.ts";
 import { testAuthority } from "../support/certificates.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -34,7 +35,7 @@ async function listen(server: net.Server, fields: Partial<Destination> = {}, add
     connectTimeout: waitLimit,
     ...fields,
   };
-  const sender = createSocketSender({ tls: { ca: authority.ca } }, () => {});
+  const sender = createSocketSender({ tls: { ca: authority.ca } }, createTransport({ address: "unused" }), () => {});
   const send = (init: RequestInit = {}, path = "/", timeout = 0) => sender.send(destination, path, init, timeout);
   return {
     sockets,
@@ -326,7 +327,7 @@ describe("the sender before unusual servers", () => {
     using site = await listen(server, { security: "tls" }, "127.0.0.2");
     const other = { ...site.destination, service: "other" };
     const sendWith = (tls: InstanceTlsOptions, to = site.destination) =>
-      createSocketSender({ tls }, () => {}).send(to, "/", {}, 0);
+      createSocketSender({ tls }, createTransport({ address: "unused" }), () => {}).send(to, "/", {}, 0);
     const { ca } = authority;
     assert.equal(await site.read(), "ok");
     for (const service of ["db", "bare"]) assert.ok((await site.sender.send({ ...other, service }, "/", {}, 0)).ok);

@@ -7,7 +7,7 @@ import { createServer } from "node:http";
 import { dirname, join } from "node:path";
 import { after, before, type TestContext } from "node:test";
 import undici from "undici";
-import { createClient, type FetchClient } from "../../adapters/client/mesh/fetch.ts";
+import { type Client, createClient } from "../../adapters/client/mesh/mesh.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { listingsOf } from "../support/listings.ts";
 import { packClone } from "../support/packed.ts";
@@ -23,7 +23,7 @@ const home = mkdtempSync(join(dirname(modules), "projects-"));
 
 let agent: RunningAgent;
 let address: string;
-let consul: FetchClient;
+let consul: Client;
 let beforeCharge: (() => Promise<unknown>) | undefined;
 const payments = createServer(async (_, response) => {
   await beforeCharge?.();
@@ -66,7 +66,7 @@ async function untilWatched(file: string, { child, output }: Program): Promise<v
   );
 }
 
-async function order(host: string, send: FetchClient["fetch"] = consul.fetch): Promise<void> {
+async function order(host: string, send: Client["fetch"] = consul.fetch): Promise<void> {
   assert.equal(await (await send(`http://${host}/orders`, { method: "POST" })).text(), "charged");
 }
 
@@ -131,7 +131,7 @@ describe("the client under frameworks and development tools", () => {
         writeFileSync(
           file,
           `import { createServer } from "node:http";
-          import { createClient } from "proconsul/fetch";
+          import { createClient } from "proconsul/client";
           const server = globalThis.Bun?.serve({ port: ${port}, fetch: () => new Response() }) ?? createServer().listen(${port});
           await createClient({ shutdownDelay: 0 }).register(server, { name: "${name}", ttl: "1h", check: () => "${status}" });
           console.log("${status}", process.pid);`,

@@ -48,7 +48,7 @@ describe("the recipes and JavaScript guides", { skip: missingTerminal(), concurr
   before(installPackage);
 
   it("a .js file can import the package after the embedding guide's installation steps", async () => {
-    writeFileSync(join(project, "first.js"), 'import { createClient } from "proconsul/fetch";\nawait createClient;');
+    writeFileSync(join(project, "first.js"), 'import { createClient } from "proconsul/client";\nawait createClient;');
     const { code, stderr } = await run("node", ["first.js"], { cwd: project });
     assert.deepEqual([code, stderr], [0, ""]);
   });
@@ -117,7 +117,7 @@ describe("the recipes and JavaScript guides", { skip: missingTerminal(), concurr
     await (await openPage(test, "recipes/feature-flags")).followToEnd();
   });
 
-  it("the node-consul recipe prints the same with npm's consul package and with proconsul/fetch", async (test) => {
+  it("the node-consul recipe prints the same with npm's consul package and with proconsul/client", async (test) => {
     await (await openPage(test, "recipes/from-node-consul")).followToEnd();
   });
 

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { createClient } from "../../adapters/client/client.ts";
+import { createBasicClient } from "../../adapters/client/basic.ts";
 import type { CheckType, Plugin } from "../../adapters/plugin/mod.ts";
 import type { AgentHandle, CreateAgentOptions } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
@@ -65,7 +65,7 @@ describe("checks of a plugin's type", () => {
 
   it("the JavaScript client registers a check of a type that allows remote registration", async () => {
     await using agent = await startAgent({ plugins: [echoPlugin({ allowRemoteRegistration: true })] });
-    await using _web = await createClient({ fetch: agent.fetch }).register({ name: "web", check: { ...check, id: "c" } });
+    await using _web = await createBasicClient({ fetch: agent.fetch }).register({ name: "web", check: { ...check, id: "c" } });
     assert.deepEqual(await echoed(agent), settings);
   });
 

@@ -1,6 +1,6 @@
-/** `proconsul/client` and `proconsul/fetch` against the real Consul. */
+/** `proconsul/client` against the real Consul. */
 import { after, before } from "node:test";
-import { createClient } from "../../adapters/client/client.ts";
+import { createBasicClient } from "../../adapters/client/basic.ts";
 import { caseNames, runCase, suiteConfig } from "../adapters/client/suite.ts";
 import { cases, createSite } from "../adapters/fetch/suite.ts";
 import { freePorts } from "../support/free-ports.ts";
@@ -21,7 +21,11 @@ describe("proconsul/client against the real Consul", { skip: "missing" in found 
     const config = [ports, "disable_update_check = true", `session_ttl_min = "${suiteConfig.session_ttl_min}"`];
     peer = startPeer(path, ["agent", "-dev", ...config.map((line) => `-hcl=${line}`)]);
     address = `127.0.0.1:${http}`;
-    await eventually("it is in its catalog", () => createClient(address).service("consul").pick().then(Boolean), peer.output);
+    await eventually(
+      "it is in its catalog",
+      () => createBasicClient(address).service("consul").pick().then(Boolean),
+      peer.output,
+    );
   });
   after(() => peer.stop());
 
@@ -38,7 +42,7 @@ describe("proconsul/client against the real Consul", { skip: "missing" in found 
     const command = (timeout: string) =>
       runPeer(path, ["lock", `-http-addr=${address}`, `-timeout=${timeout}`, "job", "echo held"]);
     const work = () => assert.rejects(command("10ms"), /timeout during lock acquisition/);
-    await createClient({ address, timeout: waitLimit }).lock("job/.lock", work, { ttl: 60_000 });
+    await createBasicClient({ address, timeout: waitLimit }).lock("job/.lock", work, { ttl: 60_000 });
     assert.equal(await command(`${waitLimit}ms`), "held\n");
   });
 });

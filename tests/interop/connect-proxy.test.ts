@@ -1,7 +1,11 @@
-/** Our proxy, `connect` and `serve` in one chain with Consul's proxy, under either agent. */
-import { connect, createClient, serve } from "../../adapters/client/mesh/mesh.ts";
+/**
+ * Our proxy, `consul.fetch` and `consul.serve` in one chain with Consul's proxy, under either
+ * agent.
+ */
+import { createClient } from "../../adapters/client/mesh/mesh.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { startMesh } from "../support/mesh.ts";
+import { serveAs, upstreamOf } from "../support/mesh-client.ts";
 import { consulPath, freePorts, RunningAgent } from "../support/program.ts";
 import { waitLimit } from "../support/wait-limit.ts";
 import { eventually, findPeer, startPeer } from "./peers.ts";
@@ -9,10 +13,10 @@ import { eventually, findPeer, startPeer } from "./peers.ts";
 const found = findPeer("consul");
 const real = "path" in found ? found.path : "";
 
-/** connect ═► Consul's proxy "a" ═► our proxy "b" ═► Consul's proxy "c" ═► serve */
+/** fetch ═► Consul's proxy "a" ═► our proxy "b" ═► Consul's proxy "c" ═► serve */
 async function callThroughAll(address: string): Promise<void> {
   const consul = { address, timeout: waitLimit };
-  await using _end = await serve("end", (_request, caller) => Response.json(caller), { consul, address: "127.0.0.1" });
+  await using _end = await serveAs("end", (_request, { peer }) => Response.json(peer), { consul, address: "127.0.0.1" });
   const ports = await freePorts(6);
   const hop = (program: string, name: string, next: string) => {
     const [outer, inner] = ports.splice(0, 2).map((port) => `127.0.0.1:${port}`);
@@ -22,14 +26,14 @@ async function callThroughAll(address: string): Promise<void> {
   const proxies = [hop(real, "a", "b"), hop(consulPath, "b", "c"), hop(real, "c", "end")];
   const logs = () => proxies.map((proxy) => proxy.output()).join("\n");
   try {
-    await using first = await connect("a", { as: "start", consul });
+    await using first = upstreamOf("a", { as: "start", consul });
     await eventually("the chain answers", async () => (await first.fetch("/")).ok, logs);
     assert.deepEqual(await (await first.fetch("/")).json(), { service: "c", datacenter: "dc1" });
 
     const body = { SourceName: "a", DestinationName: "b", SourceType: "consul", Action: "deny" };
     await createClient(consul).request("/v1/connect/intentions", { method: "POST", body });
     const isDenied = async () => {
-      await using anew = await connect("a", { as: "start", consul });
+      await using anew = upstreamOf("a", { as: "start", consul });
       return await anew.fetch("/").then(
         () => false,
         () => logs().includes("authz call denied: service=b"),

@@ -1,5 +1,5 @@
 /** examples/shop against the real Consul. */
-import { createClient } from "../../adapters/client/client.ts";
+import { createBasicClient } from "../../adapters/client/basic.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { describe, itWithCleanup } from "../support/harness.ts";
 import { assertShopLosesNothing, shopSize } from "../support/shop.ts";
@@ -15,7 +15,11 @@ describe("examples/shop against the real Consul", { skip: "missing" in found && 
     const peer = startPeer("path" in found ? found.path : "", ["agent", ...flags]);
     test.after(() => peer.stop());
     const address = `127.0.0.1:${http}`;
-    await eventually("it is in its catalog", () => createClient(address).service("consul").pick().then(Boolean), peer.output);
+    await eventually(
+      "it is in its catalog",
+      () => createBasicClient(address).service("consul").pick().then(Boolean),
+      peer.output,
+    );
     await assertShopLosesNothing(address);
   });
 });

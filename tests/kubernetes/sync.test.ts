@@ -7,7 +7,7 @@ import net, { type AddressInfo } from "node:net";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { after, before, type TestContext } from "node:test";
-import { createClient } from "../../adapters/client/mesh/fetch.ts";
+import { createClient } from "../../adapters/client/mesh/mesh.ts";
 import { kubeconfig } from "../plugins/auto-join/cloud/k8s.ts";
 import { endpoint, service, slice } from "../plugins/kubernetes-sync/objects.ts";
 import { Group } from "../support/group.ts";

@@ -147,22 +147,21 @@ describe("the variables of the client", () => {
           console.log(await consul.request("/close").catch((error) => error.code));
           fs.copyFileSync("cas/below/ca.pem", "renewed.pem");
         }`;
-      const lines = await linesOf(runtime, "fetch-mesh.mjs", source);
+      const lines = await linesOf(runtime, "client-mesh.mjs", source);
       assert.equal(lines.join(), "unavailable,ok a,ok b,ok b,reported,ok b,ok b,ok c");
     });
 
     it(`the client on ${runtime} serves and calls in the mesh of an agent that demands a token and a certificate`, async () => {
       const variables = { ...pair, HTTP_ADDR: "unix://agent.sock", HTTP_SSL: "1", HTTP_TOKEN_FILE: "token", CAPATH: "cas" };
-      const source = `import { serve } from "${root}/dist/client-mesh.cjs";
-        const consul = clientWith(${JSON.stringify(variables)}, { as: "web" });
+      const source = `const consul = clientWith(${JSON.stringify(variables)}, { as: "web" });
         const body = { Kind: "service-intentions", Name: "${runtime}", Sources: [{ Name: "web", Action: "allow" }] };
         await consul.request("/v1/config", { method: "PUT", body });
-        const options = { address: "127.0.0.1", consul: { shutdownDelay: 0 } };
-        const server = await serve("${runtime}", (_, caller) => new Response(caller.service), options);
+        const serving = createClient({ as: "${runtime}", shutdownDelay: 0 });
+        const server = await serving.serve((_, { peer }) => new Response(peer.service), { address: "127.0.0.1" });
         for await (const found of consul.watch("/v1/health/connect/${runtime}")) if (found.length > 0) break;
         console.log(await (await consul.fetch("http://${runtime}/")).text());
         await Promise.all([consul.close(), server.close()]);`;
-      assert.deepEqual(await linesOf(runtime, "fetch-mesh.cjs", source), ["web"]);
+      assert.deepEqual(await linesOf(runtime, "client-mesh.cjs", source), ["web"]);
     });
   }
 

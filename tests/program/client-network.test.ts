@@ -83,7 +83,7 @@ for (const runtime of ["node", "bun", "deno"] as const)
       ]);
     });
 
-    it(`proconsul/fetch on ${runtime} calls instances without a proxy, and exits despite an unread body`, async () => {
+    it(`consul.fetch on ${runtime} calls instances without a proxy, and exits despite an unread body`, async () => {
       await using agent = await createAgent();
       using site = createSite(agent.url!);
       const authority = await testAuthority();
@@ -107,6 +107,6 @@ for (const runtime of ["node", "bun", "deno"] as const)
           console.log(version);
         }
         await consul.close();`;
-      assert.equal(await outputOf("fetch-mesh.mjs", source, proxyVariables(1)), "1.1\n1.1\n2.0");
+      assert.equal(await outputOf("client-mesh.mjs", source, proxyVariables(1)), "1.1\n1.1\n2.0");
     });
   });

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, before } from "node:test";
 import { WebSocket } from "ws";
-import { type Client, createClient } from "../../adapters/client/client.ts";
+import { type BasicClient, createBasicClient } from "../../adapters/client/basic.ts";
 import { testAuthority } from "../support/certificates.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent, root, runtimeCommand, temporaryFolder } from "../support/program.ts";
@@ -18,10 +18,9 @@ const runtime = process.env["CONSUL_RUNTIME"] ?? "node";
 
 /** After `freezeCatalog()`, the catalog seems to list a removed instance until the key "go". */
 const commonSource = `import { createServer } from "node:http";
-import { createClient } from "${root}/dist/fetch-mesh.mjs";
-import * as plain from "${root}/dist/client-mesh.mjs";
+import { createClient } from "${root}/dist/client-mesh.mjs";
 const name = process.env.NAME;
-const untilKey = async (key) => { for await (const entry of plain.createClient().kv.watch(name + "/" + key)) if (entry) break; };
+const untilKey = async (key) => { for await (const entry of createClient().kv.watch(name + "/" + key)) if (entry) break; };
 let frozen;
 async function freezeCatalog() {
   for await (const checks of consul.watch("/v1/health/checks/" + name)) if (checks.length > 0) { frozen = checks; break; }
@@ -38,7 +37,7 @@ const lead = ({ signal }) => new Promise((_, reject) => {
 `;
 
 let agent: RunningAgent;
-let consul: Client;
+let consul: BasicClient;
 const children: ChildProcess[] = [];
 
 function start(source: string, name = `service${children.length}`) {
@@ -79,7 +78,7 @@ async function post(host: string, agent = new Agent({ keepAlive: true })): Promi
 describe("the graceful shutdown of the client", () => {
   before(async () => {
     agent = await RunningAgent.start();
-    consul = createClient({ address: `127.0.0.1:${agent.ports.http}`, timeout: waitLimit });
+    consul = createBasicClient({ address: `127.0.0.1:${agent.ports.http}`, timeout: waitLimit });
   });
   after(() => {
     for (const child of children) child.kill("SIGKILL");
@@ -154,7 +153,7 @@ describe("the graceful shutdown of the client", () => {
   });
 
   it("SIGINT that arrives twice at once releases the lock of an election loop", async () => {
-    const program = start(`const client = plain.createClient(options);
+    const program = start(`const client = createClient(options);
       untilKey("stop").then(() => [1, 2].map(() => process.emit("SIGINT", "SIGINT")));
       for (;;) await client.lock(name, lead).catch(() => {});`);
     await program.said("leading");
@@ -164,7 +163,7 @@ describe("the graceful shutdown of the client", () => {
 
   it("a lock that is awaited at SIGTERM can still be taken, and a second signal exits at once", async () => {
     const program = await consul.lock("contended", async () => {
-      const waiter = start(`const client = plain.createClient({ ...options, shutdownDelay: "1h", fetch(url, init) {
+      const waiter = start(`const client = createClient({ ...options, shutdownDelay: "1h", fetch(url, init) {
           if (/index=|deregister/.test(url)) console.log(url);
           return fetch(url, init);
         } });
@@ -181,7 +180,7 @@ describe("the graceful shutdown of the client", () => {
   });
 
   it("close() inside the work of a lock ends at shutdownTimeout, and keeps the lock until the work ends", async () => {
-    const client = createClient({
+    const client = createBasicClient({
       address: `127.0.0.1:${agent.ports.http}`,
       shutdownDelay: 0,
       shutdownTimeout: 50,
@@ -197,7 +196,7 @@ describe("the graceful shutdown of the client", () => {
 
   it("close() removes an instance whose register() is under way", async () => {
     let closed: Promise<void> | undefined;
-    const client: Client = createClient({
+    const client: BasicClient = createBasicClient({
       address: `127.0.0.1:${agent.ports.http}`,
       shutdownDelay: 0,
       shutdownTimeout: waitLimit,
@@ -241,7 +240,7 @@ describe("the graceful shutdown of the client", () => {
   });
 
   it("SIGTERM leaves the registration of a successor with the same address and port", async () => {
-    const source = `await plain.createClient(options).register({ name, address: "10.0.0.1", port: 80 });`;
+    const source = `await createClient(options).register({ name, address: "10.0.0.1", port: 80 });`;
     const first = start(source, "successor");
     start(source, "successor");
     await first.listed(2);
@@ -269,7 +268,7 @@ describe("the graceful shutdown of the client", () => {
       });`,
     "a listener that raises it again": `process.once("SIGTERM", () => process.emit("SIGTERM", "SIGTERM")); await consul.lock(name, lead);`,
     "two releases of the package": `import fs from "node:fs";
-      fs.writeFileSync("other.mjs", fs.readFileSync("${root}/dist/fetch.mjs", "utf8").replaceAll("proconsul@", "other@"));
+      fs.writeFileSync("other.mjs", fs.readFileSync("${root}/dist/client.mjs", "utf8").replaceAll("proconsul@", "other@"));
       await (await import(process.cwd() + "/other.mjs")).createClient(options).register({ name });
       await consul.lock(name, lead).catch(() => {});`,
   }))

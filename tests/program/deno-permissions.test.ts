@@ -34,7 +34,7 @@ function runModule(flags: readonly string[], source: string, variables = {}): Pr
   const built = (name: string): string => JSON.stringify(pathToFileURL(join(root, "dist", name)).href);
   const file = join(temporaryFolder(), "app.mjs");
   const imports = `import { createAgent, createCluster } from ${built("embed-deno.mjs")};
-    import { connect, createClient, serve } from ${built("client-mesh.mjs")};`;
+    import { createClient } from ${built("client-mesh.mjs")};`;
   writeFileSync(file, `${imports}\n${source}`);
   return run(deno, [...denoRun, ...flags, file], { env: { ...env, ...variables } });
 }
@@ -128,10 +128,10 @@ describe("the CLI with the permissions of docs/guides/deno.md", () => {
     const short = flagsFor("`consul members`");
     assertPrints(await runCommand(short, "kv", "put", `-http-addr=${address}`, "a", "1"), "Success! Data written to: a");
     const source = `
-      const server = await serve("greeter", (request, caller) => new Response(caller.service), { address: "127.0.0.1" });
-      const greeter = await connect("greeter", { as: "web" });
-      console.log(...(await createClient().request("/v1/catalog/datacenters")), await (await greeter.fetch("/")).text());
-      await Promise.all([greeter.close(), server.close()]);`;
+      const consul = createClient({ as: "web" });
+      await consul.serve((request, { peer }) => new Response(peer.service), { address: "127.0.0.1" });
+      console.log(...(await consul.request("/v1/catalog/datacenters")), await (await consul.fetch("http://web/")).text());
+      await consul.close();`;
     assertPrints(await runModule(flagsFor("`proconsul/client`"), source, { CONSUL_HTTP_ADDR: address }), "dc1 web");
     const locked = await runCommand([...short, ...flagsFor("script checks")], "lock", `-http-addr=${address}`, "l", "echo held");
     assertPrints(locked, "held");

@@ -2,7 +2,7 @@
  * Whatever has been created can be read and removed by its name, and no request touches another.
  * Each name has neighbours: the names into which a careless program would turn it.
  */
-import { createClient } from "../../adapters/client/client.ts";
+import { createBasicClient } from "../../adapters/client/basic.ts";
 import { joinKeyPath } from "../../core/values/key-path.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -44,7 +44,7 @@ function waysAt(url: string) {
   };
   const put = (path: string, body: object) => send("PUT", path, body);
   const get = async (path: string) => JSON.parse(await send("GET", path));
-  return { http, command, put, get, client: createClient(url) };
+  return { http, command, put, get, client: createBasicClient(url) };
 }
 
 type Ways = ReturnType<typeof waysAt>;

@@ -240,12 +240,12 @@ const unnamed: Plugin = { setup() {} };
   });
 
   it("the npm package exports the client's types from both entries, and a misspelt key of config does not compile", () => {
-    const types = `CallOptions, Caller, CheckOptions, Client, ClientOptions, ConnectOptions, DeleteOptions, Duration, Entry,
-FetchClient, FetchClientOptions, Handler, HttpServer, Instance, Kv, LockOptions, ReadOptions, Registration, RegistrationOptions,
-RequestOptions, ServeOptions, Server, ServerRegistrationOptions, Service, ServiceOptions, Upstream, Value, Watch, WatchOptions,
-Work, WriteOptions`;
-    for (const entry of ["client", "fetch"])
-      writeFileSync(join(app, `${entry}-types.ts`), `export type { ${types} } from "proconsul/${entry}";`);
+    const basicTypes = `BasicClient, BasicClientOptions, CallOptions, CheckOptions, Consistency, DeleteOptions, Duration, Entry,
+Instance, Kv, LockOptions, ReadOptions, Registration, RegistrationOptions, RequestOptions, Service, ServiceOptions, Value, Watch,
+WatchOptions, Work, WorkContext, WriteOptions`;
+    const types = `${basicTypes}, Client, ClientOptions, Handler, HttpServer, Peer, ServeOptions, Server, ServerRegistrationOptions`;
+    writeFileSync(join(app, "client-types.ts"), `export type { ${types} } from "proconsul/client";`);
+    writeFileSync(join(app, "basic-types.ts"), `export type { ${basicTypes} } from "proconsul/client/basic";`);
     const wrong = [
       'createAgent({ config: { node_nmae: "a" } })',
       'createAgent({ config: { server: "false" } })',
@@ -261,7 +261,7 @@ import { createAgent as createWebAgent } from "proconsul/web";
 createAgent({ config: { plugins: { racks: { config: {} } }, ui_config: { enabled: true }, tls: { https: { ca_file: "a" } } } });
 ${wrong.map((line) => `// @ts-expect-error\n${line};`).join("\n")}`;
     writeFileSync(join(app, "config-types.ts"), source);
-    compile("--noEmit", "client-types.ts", "fetch-types.ts", "config-types.ts");
+    compile("--noEmit", "client-types.ts", "basic-types.ts", "config-types.ts");
   });
 
   it("the proconsul/client examples in the client guide compile and print the documented output", async () => {
@@ -291,7 +291,7 @@ ${wrong.map((line) => `// @ts-expect-error\n${line};`).join("\n")}`;
     await server.stop("SIGTERM");
     assert.deepEqual(await greeter.healthy(), []);
     const uncaught = await call();
-    assert.match(uncaught, /"greeter" has no healthy instance/);
+    assert.match(uncaught, /No service "greeter" is registered/);
     assert.doesNotMatch(uncaught, /.{1000}/);
   });
 
@@ -322,8 +322,8 @@ console.log(typeof createRendezvous);`;
   });
 
   it("the npm package's client loads as real CommonJS, and instanceof holds for the errors of both forms", async () => {
-    const source = `Promise.all(["proconsul/client", "proconsul/fetch"].flatMap((name) => [require(name), import(name)])).then(async (forms) => {
-  const errors = await Promise.all(forms.map((form) => form.createClient().kv.get("").catch((error) => error)));
+    const source = `Promise.all(["proconsul/client", "proconsul/client/basic"].flatMap((name) => [require(name), import(name)])).then(async (forms) => {
+  const errors = await Promise.all(forms.map((form) => (form.createClient ?? form.createBasicClient)().kv.get("").catch((error) => error)));
   class Own extends forms[0].ConsulError {}
   const classes = [...forms.map((form) => form.ConsulError), Own];
   console.log(classes.map((type) => [...errors, new Own(), new Error(), null].filter((error) => error instanceof type).length).join());

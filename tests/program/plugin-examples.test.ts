@@ -9,7 +9,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, before } from "node:test";
-import { type Client, createClient } from "../../adapters/client/client.ts";
+import { type BasicClient, createBasicClient } from "../../adapters/client/basic.ts";
 import { aclConfig, hcl, managementSecret, tokenWith } from "../support/acl.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { installPackage } from "../support/packed.ts";
@@ -53,7 +53,7 @@ describe("the examples of plugins in the npm package", () => {
   const webhookToken = crypto.randomUUID();
   let server: RunningAgent;
   let client: RunningAgent;
-  let consul: Client;
+  let consul: BasicClient;
 
   const tokenFor = (rules: string) =>
     tokenWith((path, init) => fetch(`http://127.0.0.1:${server.ports.http}${path}`, init), hcl(rules));
@@ -70,7 +70,7 @@ describe("the examples of plugins in the npm package", () => {
       { ...onAllAgents, "daily-folders.ts": {}, "metric-totals.ts": {} },
       { server: true, bootstrap: true, snapshot_schedule: { path: `daily://${app}/backups` } },
     );
-    consul = createClient({ address: `127.0.0.1:${server.ports.http}`, token: managementSecret });
+    consul = createBasicClient({ address: `127.0.0.1:${server.ports.http}`, token: managementSecret });
 
     // The token does not exist at the start of the server, so the webhook's task has to be retried.
     await consul.request("/v1/catalog/register", {

@@ -1,8 +1,7 @@
 /** Whom the `consul` command and the JavaScript client trust, and where they send their token. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createClient as createFetchClient } from "../../adapters/client/mesh/fetch.ts";
-import { connect, createClient, serve } from "../../adapters/client/mesh/mesh.ts";
+import { createClient } from "../../adapters/client/mesh/mesh.ts";
 import { memoryStorage } from "../../adapters/shared/storage/memory.ts";
 import type { HttpServeOptions } from "../../core/ports/mod.ts";
 import { runCommandLine } from "../../plugins/cli/command-line.ts";
@@ -10,6 +9,7 @@ import type { CliContext } from "../../plugins/cli/context.ts";
 import { FakeHost } from "../support/fake-host.ts";
 import { assert, type Cleanup, describe, itWithCleanup } from "../support/harness.ts";
 import { believedCallers, believedServers, startMesh } from "../support/mesh.ts";
+import { serveAs, upstreamOf } from "../support/mesh-client.ts";
 import { temporaryFolder } from "../support/system.ts";
 import { waitLimit } from "../support/wait-limit.ts";
 import {
@@ -172,28 +172,28 @@ describe("calls of the JavaScript client to services", () => {
         [{ ca: ours.ca, servername: "server.dc1.consul" }, true],
         [{ ca: ours.ca, servername: "other.example" }, false],
       ] as const) {
-        await using client = createFetchClient({ ...consul, tls });
+        await using client = createClient({ ...consul, tls });
         assert.equal(await succeeds(client.fetch("https://web/").then((response) => response.text())), isTrusted);
       }
     },
   );
 
   itWithCleanup(
-    "serve() and connect() of the mesh refuse impostors, and a new intention holds for an open connection",
+    "serve() and fetch() of the mesh refuse impostors, and a new intention holds for an open connection",
     async (test) => {
       const mesh = await meshFor(test);
       const { consul } = mesh;
-      await using vault = await connect("vault", { as: "web", consul });
+      await using vault = upstreamOf("vault", { as: "web", consul });
       assert.deepEqual(await believedServers(mesh, "vault", () => vault.fetch("/")), ["the true holder"]);
 
       let served = 0;
-      await using server = await serve("bank", () => new Response(`${++served}`), { consul, address: "127.0.0.1" });
+      await using server = await serveAs("bank", () => new Response(`${++served}`), { consul, address: "127.0.0.1" });
       await mesh.intend("*", "bank", "deny");
       await mesh.intend("web", "bank", "allow");
       // An intention holds for a service in every datacenter.
       assert.deepEqual(await believedCallers(mesh, server.port, () => served), ["the true holder", "another datacenter"]);
 
-      await using bank = await connect("bank", { as: "web", consul });
+      await using bank = upstreamOf("bank", { as: "web", consul });
       const call = async () => (await bank.fetch("/")).text();
       assert.equal(await call(), "3");
       await mesh.intend("web", "bank", "deny");

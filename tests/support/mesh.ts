@@ -1,6 +1,6 @@
 /** An agent whose CA the test can use too, and attacks on both ends of a connection. */
 import { X509Certificate } from "node:crypto";
-import { createClient } from "../../adapters/client/client.ts";
+import { createBasicClient } from "../../adapters/client/basic.ts";
 import { createNodeApiRuntime } from "../../adapters/node-api/runtime.ts";
 import { agentUri, serviceUri } from "../../core/connect/spiffe.ts";
 import type { CertificateWithKey, LeafFields } from "../../core/ports/certificates.ts";
@@ -24,7 +24,7 @@ export async function startMesh() {
   let { privateKey: key } = await certificates.createKeys();
   const agent = await createAgent({ config: { connect: { enabled: true, ca_config: { private_key: key } } } });
   const consul = { address: agent.url!, timeout: waitLimit, shutdownDelay: 0, onError() {} };
-  const client = createClient(consul);
+  const client = createBasicClient(consul);
   const put = (path: string, body: object) => client.request(path, { method: "PUT", body });
   return {
     agent,

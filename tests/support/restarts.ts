@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { pathToFileURL } from "node:url";
-import { createClient } from "../../adapters/client/client.ts";
+import { createBasicClient } from "../../adapters/client/basic.ts";
 import { createAgent } from "./embedded.ts";
 import { assert, it } from "./harness.ts";
 import { startService, statusesOf } from "./service-process.ts";
@@ -43,7 +43,7 @@ export function testRestarts(address: () => string, management?: string): void {
     const name = `restart-${crypto.randomUUID()}`;
     const folder = temporaryFolder();
     writeFileSync(join(folder, "main.mjs"), source);
-    const admin = createClient({ address: address(), token: management, timeout: waitLimit });
+    const admin = createBasicClient({ address: address(), token: management, timeout: waitLimit });
     const creation = { method: "PUT", body: { ServiceIdentities: [{ ServiceName: name }] } } as const;
     async function start(status: string, options?: object) {
       const token = management && (await admin.request<{ SecretID: string }>("/v1/acl/token", creation)).SecretID;

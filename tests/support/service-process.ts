@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { TestContext } from "node:test";
-import { createClient } from "../../adapters/client/client.ts";
+import { createBasicClient } from "../../adapters/client/basic.ts";
 import { assert } from "./harness.ts";
 import { waitFor, waitLimit } from "./wait-limit.ts";
 
@@ -36,7 +36,7 @@ export function startService(test: TestContext, [command, ...args]: readonly str
 
 /** The sorted statuses of all checks that the catalog has for a service. */
 export async function statusesOf(address: string, name: string, token?: string): Promise<string[]> {
-  const checks = await createClient({ address, token, timeout: waitLimit }).request<{ Status: string }[]>(
+  const checks = await createBasicClient({ address, token, timeout: waitLimit }).request<{ Status: string }[]>(
     `/v1/health/checks/${name}`,
   );
   return checks.map(({ Status }) => Status).sort();

@@ -30,7 +30,7 @@ function compile(file: string) {
     evaluate({}, require, globals, globals["process"]);
 }
 
-it("proconsul/fetch registers, retries and ejects without process, and with only a part of it", async (test) => {
+it("consul.fetch registers, retries and ejects without process, and with only a part of it", async (test) => {
   const load = compile("fetch/fetch.ts");
   test.mock.method(globalThis, "fetch", async (url: string) => (url.includes("h1") ? Promise.reject("broken") : new Response()));
   const unsupported = () => assert.fail("not supported");

@@ -5,13 +5,13 @@ import { gzipSync } from "node:zlib";
 import { assert, it } from "../support/harness.ts";
 import { root } from "../support/program.ts";
 
-const built = readFileSync(join(root, "dist/client.mjs"), "utf8");
+const built = readFileSync(join(root, "dist/client-basic.mjs"), "utf8");
 
 /** About 25 % above the actual size. The limit only catches an accidental import. */
 const gzippedBytesMax = 14_000;
 
-it("proconsul/client is under 14 KB gzipped", () => {
+it("proconsul/client/basic is under 14 KB gzipped", () => {
   const { length } = gzipSync(built);
-  console.log(`MEASURED: proconsul/client has ${built.length} bytes, ${length} gzipped`);
+  console.log(`MEASURED: proconsul/client/basic has ${built.length} bytes, ${length} gzipped`);
   assert.ok(length < gzippedBytesMax, `${length} bytes`);
 });

@@ -3,13 +3,13 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { compileFunction } from "node:vm";
 import { transformSync } from "esbuild";
-import type { Client, ClientOptions, WorkContext } from "../../adapters/client/client.ts";
+import type { BasicClient, BasicClientOptions, WorkContext } from "../../adapters/client/basic.ts";
 import type { Timer } from "../../core/ports/clock.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { root } from "../support/program.ts";
 import { settle, VirtualClock } from "../support/virtual-clock.ts";
 
-const built = readFileSync(join(root, "dist/client.mjs"), "utf8");
+const built = readFileSync(join(root, "dist/client-basic.mjs"), "utf8");
 const { code } = transformSync(built, { format: "iife", globalName: "library" });
 const load = compileFunction(`${code}; return library`, ["setTimeout", "clearTimeout", "performance", "globalThis"]);
 const silence = new Promise<never>(() => {});
@@ -18,16 +18,16 @@ const status = (status: number): Response => new Response("no", { status });
 
 type Script = (url: URL, init: RequestInit) => Response | Promise<Response>;
 
-function stage(script: Script, options: ClientOptions = {}, env = {}) {
+function stage(script: Script, options: BasicClientOptions = {}, env = {}) {
   const clock = new VirtualClock();
   /** Time that has passed without any timer firing. */
   const pause = { millis: 0 };
-  const consul: Client = load(
+  const consul: BasicClient = load(
     (fire: () => void, delay: number) => clock.after(delay, fire),
     (timer?: Timer) => timer?.cancel(),
     { now: () => clock.monotonic() + pause.millis },
     { process: { env } },
-  ).createClient({ onError() {}, ...options, fetch: async (url: string, init: RequestInit) => script(new URL(url), init) });
+  ).createBasicClient({ onError() {}, ...options, fetch: async (url: string, init: RequestInit) => script(new URL(url), init) });
   return { consul, clock, pause, pass: (time: number) => settle().then(() => clock.advance(time)) };
 }
 

@@ -55,8 +55,8 @@ describe("proconsul/client in Chromium", needsChromium, () => {
   it("proconsul/client in Chromium watches a cross-origin agent configured as in the client guide", async () => {
     const listing = /```json\n(.*?)```/s.exec(read("docs/guides/client.md"))![1]!;
     await using other = await createAgent({ config: JSON.parse(listing.replace("https://app.example.com", agent.url!)) });
-    const client = `createClient({ address: "${other.url}", timeout: ${waitLimit}, onError(error) { throw error; } })`;
-    const first = `${imported(read("dist/client.mjs"))}.then(({ createClient }) => ${client}.kv.watchList("").next())`;
+    const client = `createBasicClient({ address: "${other.url}", timeout: ${waitLimit}, onError(error) { throw error; } })`;
+    const first = `${imported(read("dist/client-basic.mjs"))}.then(({ createBasicClient }) => ${client}.kv.watchList("").next())`;
     assert.deepEqual(await page.evaluate(first), { value: [], done: false });
   });
 });

@@ -1,15 +1,15 @@
-/** The built `proconsul/fetch` in workerd, and in processes that must end. */
+/** The built `proconsul/client` in workerd, and in processes that must end. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { after, before } from "node:test";
-import { serve } from "../../adapters/client/mesh/mesh.ts";
 import { createSite } from "../adapters/fetch/suite.ts";
 import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { serveAs } from "../support/mesh-client.ts";
 import { root, temporaryFolder } from "../support/program.ts";
 import { waitFor, waitLimit } from "../support/wait-limit.ts";
 import { startWorkerd } from "../support/workerd.ts";
@@ -26,7 +26,7 @@ const config :Workerd.Config = (
 async function startWorker(source: string) {
   const cwd = temporaryFolder();
   const worker = `import { createClient } from "client";${source}`;
-  const files = { "config.capnp": config, "worker.js": worker, "client.js": readFileSync(join(root, "dist/fetch.mjs")) };
+  const files = { "config.capnp": config, "worker.js": worker, "client.js": readFileSync(join(root, "dist/client.mjs")) };
   for (const [file, text] of Object.entries(files)) writeFileSync(join(cwd, file), text);
   const workerd = await startWorkerd(cwd);
   return {
@@ -35,7 +35,7 @@ async function startWorker(source: string) {
   };
 }
 
-describe("the built proconsul/fetch", () => {
+describe("the built proconsul/client", () => {
   let agent: AgentHandle;
   before(async () => {
     agent = await createAgent({ config: { connect: { enabled: true } } });
@@ -43,12 +43,12 @@ describe("the built proconsul/fetch", () => {
   after(() => agent.stop());
 
   function startProgram(source: string) {
-    const head = `import { createClient } from ${JSON.stringify(join(root, "dist/fetch-mesh.mjs"))};`;
+    const head = `import { createClient } from ${JSON.stringify(join(root, "dist/client-mesh.mjs"))};`;
     const env = { ...process.env, CONSUL_HTTP_ADDR: agent.url! };
     return spawn(process.execPath, ["--input-type=module", "-e", head + source], { env, stdio: "inherit" });
   }
 
-  it("proconsul/fetch in a Worker skips a dead instance and follows a redeployment with one shared client", async () => {
+  it("consul.fetch in a Worker skips a dead instance and follows a redeployment with one shared client", async () => {
     using site = createSite(agent.url!);
     const first = await site.start("origin", "first");
     const dead = await site.start("origin", "dead");
@@ -66,7 +66,7 @@ export default { fetch: ({ url }) => consul.fetch("http:/" + new URL(url).pathna
     );
   });
 
-  it("proconsul/fetch in a Worker follows a redirect within the service, with the form of a Request", async () => {
+  it("consul.fetch in a Worker follows a redirect within the service, with the form of a Request", async () => {
     using site = createSite(agent.url!);
     await site.start("moving", "moving", {}, (request, response) => {
       if (request.url === "/") response.writeHead(307, { location: `http://${request.headers.host}/new` }).end();
@@ -92,7 +92,7 @@ export default { async fetch({ url }) {
     return { ...workerd, call: async (name: string): Promise<string[]> => JSON.parse(await workerd.send(name)) };
   }
 
-  it("proconsul/fetch in a Worker loses none of 10,000 calls while instances are killed and redeployed", async () => {
+  it("consul.fetch in a Worker loses none of 10,000 calls while instances are killed and redeployed", async () => {
     using site = createSite(agent.url!);
     const running = await Promise.all(["i0", "i1", "i2"].map((id) => site.start("fleet", id)));
     await using worker = await startCaller();
@@ -117,7 +117,7 @@ export default { async fetch({ url }) {
     );
   });
 
-  it("proconsul/fetch in a Worker follows a 90/10 service-splitter within 2 percentage points", async () => {
+  it("consul.fetch in a Worker follows a 90/10 service-splitter within 2 percentage points", async () => {
     using site = createSite(agent.url!);
     for (const name of ["stable", "canary"]) {
       await site.start(name, name);
@@ -134,7 +134,7 @@ export default { async fetch({ url }) {
     ["/v1/discovery-chain/", "orphan", "orphan"],
     ["/v1/catalog/services", "nobody", "unknown-service"],
   ] as const)
-    it(`proconsul/fetch in a Worker does not hang on a ${path} lookup of an ended request`, async () => {
+    it(`consul.fetch in a Worker does not hang on a ${path} lookup of an ended request`, async () => {
       using site = createSite(agent.url!);
       await site.start("orphan", "orphan");
       await using workerd = await startWorker(`let reached;
@@ -149,7 +149,7 @@ export default { fetch: ({ url }) => (url.endsWith("/leave") ? leave() : call())
       assert.deepEqual([await workerd.send("leave"), await workerd.send("stay")], ["left", expected]);
     });
 
-  it("proconsul/fetch fails over after ConnectTimeout when an instance drops packets, with or without TLS", async () => {
+  it("consul.fetch fails over after ConnectTimeout when an instance drops packets, with or without TLS", async () => {
     // The kernel drops connection attempts once the backlog of a blocked process is full.
     const hole = spawn(process.execPath, [
       "-e",
@@ -179,9 +179,12 @@ server.listen({ port: 0, host: "127.0.0.1", backlog: 1 }, () => {
     }
   });
 
-  it("proconsul/fetch does not keep the process alive after a mesh call", async () => {
+  it("consul.fetch does not keep the process alive after a mesh call", async () => {
     using site = createSite(agent.url!);
-    await using _server = await serve("safe", () => new Response("safe"), { consul: agent.url!, address: "127.0.0.1" });
+    await using _server = await serveAs("safe", () => new Response("safe"), {
+      consul: { address: agent.url! },
+      address: "127.0.0.1",
+    });
     await waitFor(
       () => site.consul.service("safe").healthy(),
       ({ length }) => length > 0,
@@ -190,14 +193,14 @@ server.listen({ port: 0, host: "127.0.0.1", backlog: 1 }, () => {
     assert.deepEqual(await once(child, "exit"), [0, null]);
   });
 
-  it("register() of proconsul/fetch exits on SIGTERM while the first health check hangs", async () => {
+  it("register() of proconsul/client exits on SIGTERM while the first health check hangs", async () => {
     const child = startProgram(`import { createServer } from "node:http";
 const check = () => new Promise(() => process.kill(process.pid, "SIGTERM"));
 createClient().register(createServer().listen(0), { name: "stuck", check });`);
     assert.deepEqual(await once(child, "exit"), [143, null]);
   });
 
-  it("register() of proconsul/fetch deregisters on SIGTERM, finishes the in-flight request and exits", async () => {
+  it("register() of proconsul/client deregisters on SIGTERM, finishes the in-flight request and exits", async () => {
     using site = createSite(agent.url!);
     const child = startProgram(`import { createServer } from "node:http";
 const server = createServer(({ url }, response) => {

@@ -10,16 +10,14 @@ import { waitLimit } from "../support/wait-limit.ts";
 const tools = toolModules("test-runners");
 const cwd = temporaryFolder();
 // program/package.test.ts shows that `require` leads to these files.
-for (const entry of ["client", "fetch"])
-  cpSync(join(root, `dist/${entry}-mesh.cjs`), join(cwd, `node_modules/proconsul/${entry}.js`));
+cpSync(join(root, "dist/client-mesh.cjs"), join(cwd, "node_modules/proconsul/client.js"));
 cpSync(join(root, "dist/client.cjs"), join(cwd, "node_modules/proconsul/portable.js"));
 for (const name of ["msw", "nock"]) symlinkSync(join(tools, name), join(cwd, "node_modules", name));
 symlinkSync(join(root, "node_modules/axios"), join(cwd, "node_modules/axios"));
 writeFileSync(join(cwd, "package.json"), "{}");
 
 const jestSource = `const fs = require("node:fs/promises");
-const { createClient } = require("proconsul/fetch");
-const { ConsulError, connect, serve } = require("proconsul/client");
+const { ConsulError, createClient } = require("proconsul/client");
 jest.setTimeout(${waitLimit});
 const options = { shutdownDelay: 0 };
 const consul = createClient(options);
@@ -50,11 +48,11 @@ test.each(["http", "http2"])("calls over %s", async (name) => {
     expect(await (await consul.fetch("http://" + name, { method: "POST", body, duplex: "half" })).text()).toBe("hi");
 });
 test("mutual TLS", async () => {
-  const server = await serve("echo", async (request) => new Response(await request.text()), { address: "127.0.0.1", consul: options });
+  const echo = createClient({ ...options, as: "echo" });
+  await echo.serve(async (request) => new Response(await request.text()), { address: "127.0.0.1" });
   await listed("echo");
-  const echo = await connect("echo", { as: "web" });
-  const text = echo.fetch("/", { method: "POST", body: "hi" }).then((response) => response.text());
-  expect(await text.finally(() => Promise.all([echo.close(), server.close()]))).toBe("hi");
+  const text = echo.fetch("http://echo/", { method: "POST", body: "hi" }).then((response) => response.text());
+  expect(await text.finally(() => echo.close())).toBe("hi");
 });`;
 
 const mocks = {
@@ -64,7 +62,7 @@ const mocks = {
 };
 
 const callerSource = `const assert = require("node:assert/strict");
-const consul = require("proconsul/fetch").createClient();
+const consul = require("proconsul/client").createClient();
 const axios = require("axios").create({ httpAgent: consul.httpAgent(), proxy: false });
 (async () => {
   const body = "x".repeat(1e6);
@@ -77,12 +75,11 @@ const axios = require("axios").create({ httpAgent: consul.httpAgent(), proxy: fa
   }
   await assert.rejects(axios.get("http://nobody/"), { code: "unknown-service" });
   await assert.rejects(axios.get("http://broken/"), { code: "ECONNRESET" });
-  const { connect, serve } = require("proconsul/client");
-  const server = await serve("secure", () => new Response(body), { address: "127.0.0.1", consul: { shutdownDelay: 0 } });
+  const secure = require("proconsul/client").createClient({ as: "secure", shutdownDelay: 0 });
+  await secure.serve(() => new Response(body), { address: "127.0.0.1" });
   for await (const found of consul.watch("/v1/health/connect/secure")) if (found.length > 0) break;
-  const secure = await connect("secure", { as: "web" });
-  assert.equal((await (await secure.fetch("/")).text()).length, body.length);
-  await Promise.all([consul, secure, server].map((each) => each.close()));
+  assert.equal((await (await secure.fetch("http://secure/")).text()).length, body.length);
+  await Promise.all([consul, secure].map((each) => each.close()));
   console.log("done");
 })();`;
 
@@ -99,7 +96,7 @@ describe("the client in the tests of its users", () => {
   it("Jest finds no open handle after it has loaded the client", async () => {
     const folder = temporaryFolder();
     writeFileSync(join(folder, "package.json"), "{}");
-    const entry = JSON.stringify(join(cwd, "node_modules/proconsul/fetch.js"));
+    const entry = JSON.stringify(join(cwd, "node_modules/proconsul/client.js"));
     writeFileSync(join(folder, "load.test.js"), `const client = require(${entry}); test("loads", () => void client);`);
     const command = [join(tools, "jest/bin/jest.js"), "--detectOpenHandles"];
     const { code, stdout, stderr } = await run(process.execPath, command, { cwd: folder, env: { TMPDIR: temporaryFolder() } });

@@ -1,4 +1,4 @@
-/** The built `proconsul/fetch` under OpenTelemetry's instrumentation of node:http and undici. */
+/** The built `proconsul/client` under OpenTelemetry's instrumentation of node:http and undici. */
 import { createSite } from "../adapters/fetch/suite.ts";
 import { createAgent } from "../support/embedded.ts";
 import { assert, it } from "../support/harness.ts";
@@ -20,7 +20,7 @@ subscribe("proconsul:retry", (event) => trace.getActiveSpan()?.addEvent("retry",
 
 const urlOf = (span) => span.attributes["url.full"] ?? "";
 const traced = (name, work) => trace.getTracer("test").startActiveSpan(name, async (span) => [span, await work()]);
-import("proconsul/fetch").then(async ({ createClient }) => {
+import("proconsul/client").then(async ({ createClient }) => {
   const consul = createClient({ timeout: ${waitLimit}, shutdownDelay: 0 });
   const call = async () => (await consul.fetch("http://payments/charge")).text();
   const results = [

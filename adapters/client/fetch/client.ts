@@ -1,19 +1,28 @@
-/** Adds `fetch` and the registration of servers to the client. */
-import { defined, listOf, nonEmpty, optionsOf, type Rules, rule, timeLimit } from "../../../core/values/rules.ts";
-import type { RegistrationOptions } from "../client.ts";
-import { createClientParts } from "../create.ts";
+/** Adds `fetch` and the registration of servers to the basic client. */
+import {
+  boolean,
+  defined,
+  listOf,
+  nonEmpty,
+  optionsOf,
+  type Parsed,
+  type Rules,
+  rule,
+  timeLimit,
+} from "../../../core/values/rules.ts";
+import { type ClientParts, createClientParts, type LifecycleHooks } from "../create.ts";
 import { withDefaults } from "../defaults.ts";
-import type { Platform } from "../platform.ts";
+import { ConsulError } from "../errors.ts";
 import { addParticipant } from "../shutdown.ts";
-import { updateSignalListeners } from "../signals.ts";
-import { clientRules, parseClientOptions } from "../transport.ts";
+import { basicClientRules, type Transport, type TransportOptions } from "../transport.ts";
+import type { RegistrationOptions } from "../types.ts";
 import { Discovery } from "./discovery.ts";
 import { pickEndpoint, watchEndpoint } from "./endpoints.ts";
 import type { PickContext } from "./picker.ts";
 import { fetchService } from "./request.ts";
-import type { Sender } from "./sending.ts";
+import { createFetchSender, type Sender } from "./sending.ts";
 import { registerHttpServer } from "./servers.ts";
-import type { FetchClient, FetchClientOptions, HttpServer, InstanceTlsOptions, ServerRegistrationOptions } from "./types.ts";
+import type { Client, ClientOptions, HttpServer, InstanceTlsOptions, ServerRegistrationOptions } from "./types.ts";
 import { BlockingQueryCache } from "./watches.ts";
 
 const idleTimeoutDefault = 10_000;
@@ -32,14 +41,15 @@ const tlsRules: Rules<InstanceTlsOptions> = {
   servername: nonEmpty,
 };
 
-const fetchClientRules: Rules<FetchClientOptions> = {
-  ...clientRules,
+export const clientRules: Rules<ClientOptions> = {
+  ...basicClientRules,
   // An unset variable must not turn mutual TLS off.
   as: defined(nonEmpty),
   plaintext: listOf(nonEmpty),
   tls: (value, name) => keyPair(optionsOf(tlsRules)(value, name), name),
   idleTimeout: timeLimit,
   requestTimeout: timeLimit,
+  handleSignals: boolean,
 };
 
 /** Recognizes a server without options, so that the error can name what is missing. */
@@ -47,42 +57,78 @@ function looksLikeServer(value: unknown): boolean {
   return ["fetch", "listen", "addr"].some((member) => member in Object(value));
 }
 
-export function createFetchClient<OwnSender extends Sender>(
-  given: FetchClientOptions | string,
-  createSender: (options: FetchClientOptions, onPrepared: () => void) => OwnSender,
-  withEnvironment = <Options extends FetchClientOptions>(options: Options): Options => options,
-  platform?: Platform,
-): { readonly client: FetchClient; readonly context: PickContext; readonly sender: OwnSender } {
-  const options = withEnvironment(parseClientOptions(fetchClientRules, given));
+type ParsedClientOptions = Parsed<ClientOptions> & TransportOptions;
+
+interface AssembledClient<OwnSender extends Sender> extends Pick<ClientParts, "transport" | "lifecycle"> {
+  readonly client: Client;
+  readonly context: PickContext;
+  readonly sender: OwnSender;
+}
+
+/** Creates the client of one kind of runtime. */
+export type ClientFactory = (options: ParsedClientOptions, hooks: LifecycleHooks) => AssembledClient<Sender>;
+
+/** For the runtimes that have only `fetch`. mesh/client.ts has the factory for the others. */
+export const createPortableClient: ClientFactory = (options, hooks) => assembleClient(options, hooks, createFetchSender);
+
+/** The members that need sockets fail with "not-supported". */
+export function assembleClient<OwnSender extends Sender>(
+  options: ParsedClientOptions,
+  hooks: LifecycleHooks,
+  createSender: (options: ClientOptions, transport: Transport, onPrepared: () => void) => OwnSender,
+): AssembledClient<OwnSender> {
   const { as, plaintext = [], idleTimeout = idleTimeoutDefault, requestTimeout = requestTimeoutDefault } = options;
-  const { client, transport, tracked, lifecycle } = createClientParts(options, updateSignalListeners, platform);
-  const forDiscovery = withDefaults(transport, options);
-  const watches = new BlockingQueryCache(forDiscovery, idleTimeout, () => sender.suspend());
+  const { client: basicClient, transport, tracked, lifecycle } = createClientParts(options, hooks);
+  let leaveShutdown: (() => void) | undefined;
+
+  // An agent holds on to each of its clients that has a participant, so an idle one must have none.
+  function onBusy(): void {
+    leaveShutdown ??= addParticipant(lifecycle, { end: () => watches.stop() });
+  }
+
+  function onIdle(): void {
+    leaveShutdown?.();
+    leaveShutdown = undefined;
+    sender.suspend();
+  }
+
+  const discoveryTransport = withDefaults(transport, options);
+  const watches = new BlockingQueryCache(discoveryTransport, idleTimeout, onIdle, onBusy);
+  const discovery = new Discovery(discoveryTransport, watches);
 
   // A call that `close` has overtaken must not leave the watches of the certificates running.
-  const sender: OwnSender = createSender(options, () => watches.checkIdle());
-  const context = {
-    discovery: new Discovery(forDiscovery, watches),
-    sender,
-    as,
-    plaintext,
-    requestTimeout,
-  };
+  const sender: OwnSender = createSender(options, transport, () => watches.checkIdle());
+  const context = { discovery, sender, as, plaintext, requestTimeout };
 
-  addParticipant(lifecycle, { end: () => watches.stop() });
-  const fetchClient: FetchClient = {
-    ...client,
+  async function close(): Promise<void> {
+    await basicClient.close();
+    // A call that has outlasted the watches may have left an idle connection.
+    watches.checkIdle();
+  }
+
+  const client: Client = {
+    ...basicClient,
     fetch: (input, init) => fetchService(context, input, init),
     pickEndpoint: (service, options) => pickEndpoint(context, service, options),
     watchEndpoint: (service, options) => watchEndpoint({ ...context, transport: tracked, watches }, service, options),
     register(first: HttpServer | RegistrationOptions, second?: ServerRegistrationOptions) {
       if (second || looksLikeServer(first)) return registerHttpServer(transport, lifecycle, first as HttpServer, second);
-      return client.register(first as RegistrationOptions);
+      return basicClient.register(first as RegistrationOptions);
     },
+    serve: async () => refuseMember("serve"),
+    httpAgent: () => refuseMember("httpAgent"),
+    dispatcher: () => refuseMember("dispatcher"),
+    registerGrpcResolver: () => refuseMember("registerGrpcResolver"),
+    close,
+    [Symbol.asyncDispose]: close,
     [Symbol.dispose]() {
-      void client.close();
+      void close();
     },
   };
 
-  return { client: fetchClient, context, sender };
+  return { client, context, sender, transport, lifecycle };
+}
+
+function refuseMember(name: string): never {
+  throw new ConsulError("not-supported", `consul.${name}() needs Node, Bun or Deno`);
 }

@@ -1,6 +1,7 @@
 /**
- * `proconsul/fetch` where there is only `fetch`: the client, and calls by service name.
- * adapters/client/mesh/fetch.ts adds mutual TLS. docs/guides/fetch.md is the guide.
+ * `proconsul/client` where there is only `fetch`: the basic client, and calls by service name.
+ * adapters/client/mesh/mesh.ts is the entry for Node, Bun and Deno. docs/guides/fetch.md is the
+ * guide.
  *
  * ```
  * client.ts ─► request.ts ─► call.ts ─► picker.ts ─► discovery.ts ─► watches.ts ─► the agent
@@ -11,20 +12,21 @@
  *    └───────► servers.ts ─► drain.ts
  * ```
  */
-import { createFetchClient } from "./client.ts";
-import { createFetchSender } from "./sending.ts";
-import type { FetchClient, FetchClientOptions } from "./types.ts";
+import { updateSignalListeners } from "../signals.ts";
+import { parseClientOptions } from "../transport.ts";
+import { clientRules, createPortableClient } from "./client.ts";
+import type { Client, ClientOptions } from "./types.ts";
 
-export type * from "../client.ts";
 export { ConsulError } from "../errors.ts";
+export type * from "../types.ts";
 export type * from "./types.ts";
 
 /**
  * Creates a client from options or from an address. It sends no request until it is used.
  *
- * @throws {ConsulError} `"bad-request"` if an option is invalid. `as` and `tls` are invalid here,
- *   because they need Node, Bun or Deno.
+ * @throws {ConsulError} `"bad-request"` if an option is invalid, and `"not-supported"` for `as` and
+ *   `tls`, which need Node, Bun or Deno.
  */
-export function createClient(options: FetchClientOptions | string = {}): FetchClient {
-  return createFetchClient(options, createFetchSender).client;
+export function createClient(options: ClientOptions | string = {}): Client {
+  return createPortableClient(parseClientOptions(clientRules, options), { onChange: updateSignalListeners }).client;
 }

@@ -3,7 +3,7 @@ import { ConsulError, describeError } from "../errors.ts";
 import { delayMax, linkedAbortController } from "../waiting.ts";
 import type { Endpoint } from "./balancer.ts";
 import { isReplayable, withNativeBody } from "./body.ts";
-import type { FetchClientOptions } from "./types.ts";
+import type { ClientOptions } from "./types.ts";
 
 /** Where an attempt goes, and how it is secured. */
 export interface Destination {
@@ -25,6 +25,8 @@ export interface Sender {
   send(destination: Destination, path: string, init: RequestInit, timeout: number): Promise<Response>;
   /** Stops the renewal of certificates, and closes idle connections. */
   suspend(): void;
+  /** Ends all requests, also later ones. Absent where the connections belong to the runtime. */
+  close?(): void;
 }
 
 /** "connect-failure" proves that nothing was sent. */
@@ -38,8 +40,8 @@ export class AttemptError extends Error {
 }
 
 /** For the runtimes that have only `fetch`. */
-export function createFetchSender({ as, tls }: FetchClientOptions): Sender {
-  if (as || tls) throw new ConsulError("bad-request", `The option "${as ? "as" : "tls"}" needs Node, Bun or Deno`);
+export function createFetchSender({ as, tls }: ClientOptions): Sender {
+  if (as || tls) throw new ConsulError("not-supported", `The option "${as ? "as" : "tls"}" needs Node, Bun or Deno`);
 
   return {
     suspend() {},

@@ -1,16 +1,18 @@
-/** The types of `proconsul/fetch`. */
+/** The types that `proconsul/client` adds to those of the basic client. */
+import type { Agent } from "node:https";
 import type { Duration } from "../../../core/values/rules.ts";
-import type { Client, ClientOptions, Registration, RegistrationOptions, Watch } from "../client.ts";
+import type { BasicClient, BasicClientOptions, Registration, RegistrationOptions, Watch } from "../types.ts";
 import type { Outcome } from "./balancer.ts";
 
 export type { AttemptEvent, EjectionEvent } from "./events.ts";
 export type { Outcome };
 
-/** The options of `createClient` in `proconsul/fetch`. */
-export interface FetchClientOptions extends ClientOptions {
+/** The options of `createClient`. */
+export interface ClientOptions extends BasicClientOptions {
   /**
    * The service that this program is. With it, every call uses mutual TLS, except those of the
-   * services in `plaintext`. Only on Node, Bun and Deno.
+   * services in `plaintext`, and `serve` has this name. Experimental, and only on Node, Bun and
+   * Deno.
    */
   readonly as?: string;
   /** Services outside the mesh, which a client with `as` calls without TLS. Default: none. */
@@ -24,6 +26,11 @@ export interface FetchClientOptions extends ClientOptions {
    * route replaces it. Default: 15 s.
    */
   readonly requestTimeout?: Duration;
+  /**
+   * Runs the graceful shutdown on SIGINT and SIGTERM while the client has a registration, a server
+   * or a lock. Set it to false if the program calls `close` itself. Default: true.
+   */
+  readonly handleSignals?: boolean;
 }
 
 /** Certificates and keys are PEM text. */
@@ -87,8 +94,48 @@ export interface ServerRegistrationOptions extends RegistrationOptions {
   readonly handleSignals?: boolean;
 }
 
-/** A client that also calls services by name, and registers HTTP servers. */
-export interface FetchClient extends Client {
+/** The names in the verified certificate of a calling service. */
+export interface Peer {
+  /** The name of the calling service. */
+  readonly service: string;
+  /** The datacenter of the calling service. */
+  readonly datacenter: string;
+}
+
+/** The second argument of a {@link Handler}. */
+export interface HandlerContext {
+  /** The service that has sent the request. */
+  readonly peer: Peer;
+}
+
+/** Handles an authorized request. If it throws, the caller gets 500 and `onError` the error. */
+export type Handler = (request: Request, context: HandlerContext) => Response | Promise<Response>;
+
+/** The options of `serve`. Without `port`, the server listens on a free port. */
+export interface ServeOptions extends Omit<RegistrationOptions, "name"> {
+  /** The IP address to listen on. Default: `address`, or else 0.0.0.0. */
+  readonly bind?: string;
+  /** A longer request gets the status 413. Default: 16 MiB. */
+  readonly bodyBytesMax?: number;
+}
+
+/** A running server of `serve`. */
+export interface Server {
+  /** The ID of the registered instance. */
+  readonly id: string;
+  /** The port on which the server listens. */
+  readonly port: number;
+  /** Deregisters the instance, and shuts the server down gracefully. The client stays open. */
+  close(): Promise<void>;
+  /** Calls `close`, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/**
+ * The client of an application, of an embedded agent and of a plugin. It calls Consul's HTTP API,
+ * calls services by name, and registers HTTP servers.
+ */
+export interface Client extends BasicClient {
   /**
    * Sends a request to a healthy instance of the service that the URL's host names.
    *
@@ -125,7 +172,7 @@ export interface FetchClient extends Client {
    */
   watchEndpoint(service: string, options?: EndpointOptions): Watch<ServiceEndpoint>;
 
-  /** Registers an instance without a server, as `register` of `proconsul/client` does. */
+  /** Registers an instance without a server, as {@link BasicClient.register} describes. */
   register(options: RegistrationOptions): Promise<Registration>;
 
   /**
@@ -140,6 +187,52 @@ export interface FetchClient extends Client {
    * await consul.register(server, { name: "web" });
    */
   register(server: HttpServer, options: ServerRegistrationOptions): Promise<Registration>;
+
+  /**
+   * Serves HTTP over mutual TLS as the service that the client's option `as` names, and registers
+   * the instance. The handler gets only the requests that intentions allow. Experimental.
+   *
+   * @throws {ConsulError} `"bad-request"` if the client has no `as`, `"permission-denied"` if the
+   *   agent denies the certificate or the registration, `"unavailable"` if no agent answers or the
+   *   port cannot be bound, and `"not-supported"` except on Node, Bun and Deno.
+   * @example
+   * import { createClient } from "proconsul/client";
+   *
+   * const orders = createClient({ as: "orders" });
+   * await orders.serve((_request, { peer }) => new Response(`Hello, ${peer.service}`));
+   */
+  serve(handler: Handler, options?: ServeOptions): Promise<Server>;
+
+  /**
+   * Returns an agent for axios, got, ws and `node:http` that treats each host as a service name. A
+   * request fails with `"bad-request"` if it has its own TLS options, or if its route changes the
+   * path or the headers.
+   *
+   * @throws {ConsulError} `"not-supported"` except on Node, Bun and Deno.
+   * @example
+   * import { get } from "node:http";
+   *
+   * get("http://orders/health", { agent: consul.httpAgent() }, (response) => response.resume());
+   */
+  httpAgent(): Agent;
+
+  /**
+   * Takes `new Agent()` of undici, and returns a dispatcher that treats each host as a service
+   * name. It does not support mutual TLS.
+   *
+   * @throws {ConsulError} `"bad-request"` if `agent` is not a dispatcher of undici 7 or later, and
+   *   `"not-supported"` except on Node, Bun and Deno.
+   */
+  dispatcher<Dispatcher extends { readonly compose: unknown }>(agent: Dispatcher): Dispatcher;
+
+  /**
+   * Takes the module `@grpc/grpc-js`, and lets its channels use targets like "consul:///web". It
+   * does not support mutual TLS.
+   *
+   * @throws {ConsulError} `"bad-request"` if `grpc` is not that module in version 1.14 or later,
+   *   and `"not-supported"` except on Node, Bun and Deno.
+   */
+  registerGrpcResolver(grpc: { readonly experimental: object }): void;
 
   /** Starts `close()`, and does not wait for it. */
   [Symbol.dispose](): void;

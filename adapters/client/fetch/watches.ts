@@ -64,12 +64,14 @@ export class BlockingQueryCache {
   readonly #transport: Transport;
   readonly #idleTimeout: number;
   readonly #onIdle: () => void;
+  readonly #onBusy: (() => void) | undefined;
   #throttledUntil = 0;
 
-  constructor(transport: Transport, idleTimeout: number, onIdle: () => void) {
+  constructor(transport: Transport, idleTimeout: number, onIdle: () => void, onBusy?: () => void) {
     this.#transport = transport;
     this.#idleTimeout = idleTimeout;
     this.#onIdle = onIdle;
+    this.#onBusy = onBusy;
   }
 
   /**
@@ -171,6 +173,7 @@ export class BlockingQueryCache {
 
     if (this.#blocking.size < this.#limit) this.#blocking.add(entry);
     this.#running.add(entry);
+    this.#onBusy?.();
 
     let resolve!: () => void;
     const firstResponse = new Promise<void>((settle) => {

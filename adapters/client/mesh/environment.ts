@@ -7,7 +7,7 @@ import { grantedEnvironment } from "../../node-api/system/permissions.ts";
 import { ConsulError } from "../errors.ts";
 import { createAgentFetch } from "../node-http/agent-fetch.ts";
 import { tls } from "../node-http/dial.ts";
-import { agentUrlsOf, type ClientOptions, certificateVariables, warnOnConsole } from "../transport.ts";
+import { agentUrlsOf, type BasicClientOptions, certificateVariables, warnOnConsole } from "../transport.ts";
 
 /** These variables are meant for the agent of CONSUL_HTTP_ADDR, and apply to no other. */
 const agentVariables = ["CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", "CONSUL_HTTP_AUTH", "CONSUL_HTTP_SSL_VERIFY"];
@@ -25,7 +25,7 @@ const host: SettingSource["host"] = {
 };
 
 /** Fills `address`, `token` and `fetch`. Reads the variables now, and their files when needed. */
-export function withEnvironment<Options extends ClientOptions>(options: Options): Options {
+export function withEnvironment<Options extends BasicClientOptions>(options: Options): Options {
   const env = grantedEnvironment();
   if (!options.address) refuseEnterpriseVariables(env);
 

@@ -4,39 +4,22 @@ import { ConnectService, leafCertificateApiPath } from "../../../core/connect/me
 import { messageOf } from "../../../core/errors/errors.ts";
 import { abortWith, CancelSource } from "../../../core/time/cancel-source.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
-import { nonEmpty, optionsOf, type Rules } from "../../../core/values/rules.ts";
 import { createRuntime as onDeno } from "../../deno/runtime.ts";
 import { createRuntime as onNode } from "../../node/runtime.ts";
 import type { FullRuntime } from "../../node-api/runtime.ts";
-import { createClientParts } from "../create.ts";
 import { ConsulError } from "../errors.ts";
-import type { Lifecycle } from "../shutdown.ts";
-import { updateSignalListeners } from "../signals.ts";
-import { clientRules, parseClientOptions, pathTo, type Transport } from "../transport.ts";
+import { pathTo, type Transport } from "../transport.ts";
 import { watch } from "../watch.ts";
-import { withEnvironment } from "./environment.ts";
-import { platform } from "./platform.ts";
-import type { ConsulClientOption } from "./types.ts";
 
 export interface MeshContext {
   readonly mesh: ConnectService;
   readonly runtime: FullRuntime;
   readonly transport: Transport;
-  readonly lifecycle: Lifecycle;
   /** Its abort ends the watches of the certificates. */
   readonly leaving: CancelSource;
 }
 
-export const consulRules: Rules<ConsulClientOption> = {
-  consul: (value, name) => (typeof value === "string" ? nonEmpty(value, name) : optionsOf(clientRules)(value, name)),
-};
-
-export async function joinMesh(service: string, { consul = {} }: ConsulClientOption): Promise<MeshContext> {
-  if (!service) throw new ConsulError("bad-request", 'This program needs a name: serve("web", …) or connect(…, { as: "web" })');
-
-  const options = withEnvironment(parseClientOptions(clientRules, consul));
-  const { transport, lifecycle } = createClientParts(options, updateSignalListeners, platform);
-
+export async function joinMesh(service: string, transport: Transport): Promise<MeshContext> {
   // Bun differs from Node only in ports that are not used here.
   const createRuntime = "Deno" in globalThis ? onDeno : onNode;
   const runtime = createRuntime({ logLevel: "warn", logSink: (line) => transport.report(new Error(line)) });
@@ -48,7 +31,7 @@ export async function joinMesh(service: string, { consul = {} }: ConsulClientOpt
     await link.send({ method: "GET", path: leafCertificateApiPath(service) });
     const joining = ConnectService.join({ ...runtime, link }, service, leaving);
     const mesh = await withTimeout(runtime.clock, transport.timeout, joining);
-    return { mesh, runtime, transport, lifecycle, leaving };
+    return { mesh, runtime, transport, leaving };
   } catch (error) {
     leaving.abort();
     throw toConsulError(`Cannot get the certificates of "${service}"`, error);

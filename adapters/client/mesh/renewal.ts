@@ -1,6 +1,6 @@
-/** Holds the certificates of `proconsul/fetch`, and renews them while it makes calls. */
-import type { ClientOptions } from "../client.ts";
+/** Holds the certificates of a client, and renews them while it makes calls. */
 import { isTemporary } from "../errors.ts";
+import type { Transport } from "../transport.ts";
 import { waitAtMost } from "../waiting.ts";
 import type { MeshContext } from "./join.ts";
 
@@ -14,13 +14,13 @@ interface CertificateRenewal {
   suspend(): void;
 }
 
-export function createCertificateRenewal(as: string, consul: ClientOptions): CertificateRenewal {
+export function createCertificateRenewal(as: string, transport: Transport): CertificateRenewal {
   let joining: Promise<MeshContext> | undefined;
   let ready: Promise<MeshContext> | undefined;
   let last: MeshContext | undefined;
 
   function rejoin(): Promise<MeshContext> {
-    const attempt = import("./join.ts").then(({ joinMesh }) => joinMesh(as, { consul }));
+    const attempt = import("./join.ts").then(({ joinMesh }) => joinMesh(as, transport));
     joining = attempt;
 
     function onJoined(joined: MeshContext): MeshContext {

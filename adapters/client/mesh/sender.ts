@@ -1,15 +1,14 @@
-/** Sends the attempts of `proconsul/fetch` on Node, Bun and Deno. They never take a proxy. */
+/** Sends the attempts of `consul.fetch` on Node, Bun and Deno. They never take a proxy. */
 import type { ConnectService } from "../../../core/connect/mesh/mesh.ts";
 import type { ClientTlsOptions } from "../../node-api/tls/tls.ts";
-import { pickOptions } from "../arguments.ts";
 import { runDetached } from "../context.ts";
 import { unlessAborted } from "../fetch/call.ts";
 import type { Destination, Sender } from "../fetch/sending.ts";
-import type { FetchClientOptions, InstanceTlsOptions } from "../fetch/types.ts";
+import type { ClientOptions, InstanceTlsOptions } from "../fetch/types.ts";
 import { type Route, tls } from "../node-http/dial.ts";
 import type { Http1Connection } from "../node-http/http1.ts";
-import { Pool } from "../node-http/pool.ts";
-import { clientRules } from "../transport.ts";
+import type { Pool } from "../node-http/pool.ts";
+import type { Transport } from "../transport.ts";
 import { createCertificateRenewal } from "./renewal.ts";
 
 export interface SocketSender extends Sender {
@@ -19,9 +18,18 @@ export interface SocketSender extends Sender {
 }
 
 /** Calls `onPrepared` whenever it may have started the watches that `suspend` stops. */
-export function createSocketSender(options: FetchClientOptions, onPrepared: () => void): SocketSender {
-  const pool = new Pool();
-  const renewal = createCertificateRenewal(options.as ?? "", pickOptions(clientRules, options));
+export function createSocketSender(options: ClientOptions, transport: Transport, onPrepared: () => void): SocketSender {
+  const renewal = createCertificateRenewal(options.as ?? "", transport);
+  let pool: Pool | undefined;
+  let isClosed = false;
+
+  /** Every embedded agent has a client, and importing node:http would slow its start. */
+  async function loadPool(): Promise<Pool> {
+    const { Pool } = await import("../node-http/pool.ts");
+    pool ??= new Pool();
+    if (isClosed) pool.close();
+    return pool;
+  }
 
   function routeTo(destination: Destination, protocols: string[], signal?: AbortSignal): Route | Promise<Route> {
     if (destination.security === "none") return plainRoute(destination);
@@ -36,17 +44,22 @@ export function createSocketSender(options: FetchClientOptions, onPrepared: () =
     servername: options.tls?.servername,
     send(destination, path, init, timeout) {
       const route = routeTo(destination, ["h2", "http/1.1"], init.signal ?? undefined);
-      const send = (known: Route) => pool.send(known, path, init, timeout);
-      return route instanceof Promise ? route.then(send) : send(route);
+      if (pool && !(route instanceof Promise)) return pool.send(route, path, init, timeout);
+      return Promise.all([pool ?? loadPool(), route]).then(([loaded, known]) => loaded.send(known, path, init, timeout));
     },
     async acquireHttp1(destination) {
       const route = await routeTo(destination, ["http/1.1"]);
-      return pool.acquireHttp1(route);
+      const loaded = pool ?? (await loadPool());
+      return loaded.acquireHttp1(route);
     },
-    closeIdle: () => pool.closeIdle(),
+    closeIdle: () => pool?.closeIdle(),
     suspend() {
       renewal.suspend();
-      pool.closeIdle();
+      pool?.closeIdle();
+    },
+    close() {
+      isClosed = true;
+      pool?.close();
     },
   };
 }
@@ -92,16 +105,18 @@ function tlsRoute(destination: Destination, { ca = [], cert, key, servername }: 
 }
 
 /** Uses no ALPN, because Consul's proxy offers "h2" whatever it carries. */
-export function meshRoute(destination: Destination, mesh: ConnectService): Route {
+function meshRoute(destination: Destination, mesh: ConnectService): Route {
   const { service, endpoint, connectTimeout } = destination;
   const { datacenter, host } = endpoint;
   const route = plainRoute(destination);
+  const encodedName = encodeURIComponent(service);
 
   return {
     ...route,
     key: `mesh ${route.key} ${datacenter} ${service}`,
     origin: `https://${host}`,
-    authority: encodeURIComponent(service),
+    // A server cannot make a URL from a Host such as "a%20b" or "web-1.2".
+    authority: URL.canParse(`https://${encodedName}`) ? encodedName : "service",
     handshake: (plain) => mesh.secure(plain, { address: route.address, service, datacenter }, connectTimeout),
   };
 }

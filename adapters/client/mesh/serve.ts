@@ -8,23 +8,34 @@ import { callback, integer, nonEmpty, type Rules } from "../../../core/values/ru
 import { parseArgument, parseOptions, pickOptions } from "../arguments.ts";
 import { registrationRules } from "../definition.ts";
 import { ConsulError } from "../errors.ts";
+import type { Handler, Peer, ServeOptions, Server } from "../fetch/types.ts";
 import { register } from "../register.ts";
-import { addParticipant, closeClient } from "../shutdown.ts";
+import { addParticipant, type Lifecycle, shutDown } from "../shutdown.ts";
 import type { Transport } from "../transport.ts";
-import { consulRules, joinMesh, type MeshContext, toConsulError } from "./join.ts";
-import type { Caller, Handler, ServeOptions, Server } from "./types.ts";
+import { joinMesh, type MeshContext, toConsulError } from "./join.ts";
 
 const limits = { headerBytesMax: 64 * 1024, connectionsPerClientMax: () => 4096 };
 
-const { name: nameRule, ...instanceRules } = registrationRules;
-const serveRules: Rules<ServeOptions> = { ...consulRules, ...instanceRules, bind: nonEmpty, bodyBytesMax: integer() };
+const { name: _, ...instanceRules } = registrationRules;
+const serveRules: Rules<ServeOptions> = { ...instanceRules, bind: nonEmpty, bodyBytesMax: integer() };
 
-export async function openServer(name: string, handler: Handler, given: ServeOptions): Promise<Server> {
-  parseArgument(nameRule, name, "service");
+interface ServingClient {
+  /** The client's option `as`. */
+  readonly service: string | undefined;
+  readonly transport: Transport;
+  readonly lifecycle: Lifecycle;
+}
+
+export async function openServer(client: ServingClient, handler: Handler, given?: ServeOptions): Promise<Server> {
+  const { service: name, transport, lifecycle } = client;
+  if (name === undefined) {
+    throw new ConsulError("bad-request", 'serve() needs the name of its service. Use createClient({ as: "web" })');
+  }
+
   parseArgument(callback, handler, "handler");
   const options = parseOptions(serveRules, given);
   const { address, bind = address ?? "0.0.0.0", bodyBytesMax } = options;
-  const joined = await joinMesh(name, options);
+  const joined = await joinMesh(name, transport);
   let listener: HttpListener | undefined;
   let draining: Promise<void> | undefined;
 
@@ -38,7 +49,8 @@ export async function openServer(name: string, handler: Handler, given: ServeOpt
     untrack();
   };
 
-  const untrack = addParticipant(joined.lifecycle, { drain, end });
+  // `joined` identifies this server and its registration among the participants.
+  const untrack = addParticipant(lifecycle, { server: joined, drain, end });
   try {
     listener = await joined.runtime.httpServer.serve({
       at: { host: bind, port: options.port ?? 0 },
@@ -51,8 +63,14 @@ export async function openServer(name: string, handler: Handler, given: ServeOpt
     // This server speaks only HTTP/1.1, even if its service is declared as "http2".
     const meta = { protocol: "http", ...options.meta };
     const instance = pickOptions(registrationRules, { ...options, name, port, meta });
-    const registration = await register(withConnectNative(joined.transport), joined.lifecycle, instance);
-    const close = () => closeClient(joined.lifecycle);
+    const registration = await register(withConnectNative(transport), lifecycle, instance, joined);
+
+    let closing: Promise<void> | undefined;
+    const close = (): Promise<void> => {
+      closing ??= lifecycle.closing ?? shutDown([lifecycle], joined);
+      return closing;
+    };
+
     return { id: registration.id, port, close, [Symbol.asyncDispose]: close };
   } catch (error) {
     end();
@@ -66,7 +84,7 @@ export async function openServer(name: string, handler: Handler, given: ServeOpt
  * the body, so that a denied caller cannot fill the memory.
  */
 function authorizingHandlers({ mesh, transport }: MeshContext, handler: Handler): Pick<HttpServeOptions, "checkPeer" | "fetch"> {
-  const allowed = new WeakMap<PeerCertificate, Caller>();
+  const allowed = new WeakMap<PeerCertificate, Peer>();
 
   const fail = (error: unknown, status: number, text: string, headers = {}): Response => {
     transport.report(error);
@@ -93,7 +111,7 @@ function authorizingHandlers({ mesh, transport }: MeshContext, handler: Handler)
       const caller = peer && allowed.get(peer);
       assert(caller !== undefined, "the caller is authorized before each request");
       try {
-        const response = await handler(request as Request, caller);
+        const response = await handler(request as Request, { peer: caller });
         // A handler without types may return anything, and `Response.error()` has the status 0.
         if (response?.status > 0) return response;
         throw new ConsulError("bad-request", `The handler of "${mesh.service}" must return a Response with a status`);

@@ -133,7 +133,7 @@ function asConnectAttempt<Result>(open: () => Promise<Result>, signal?: AbortSig
   });
 }
 
-export function isUnsent(error: unknown): boolean {
+function isUnsent(error: unknown): boolean {
   return error instanceof AttemptError && error.outcome === "connect-failure";
 }
 

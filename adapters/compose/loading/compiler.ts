@@ -3,7 +3,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { createJiti } from "jiti/static";
-import * as client from "../../client/client.ts";
+import * as basicClient from "../../client/basic.ts";
+import * as client from "../../client/mesh/mesh.ts";
 import * as plugin from "../../plugin/mod.ts";
 import * as unstable from "../../plugin/unstable.ts";
 
@@ -60,6 +61,7 @@ const options = {
   virtualModules: withRegistryImports({
     "proconsul/plugin": plugin,
     "proconsul/client": client,
+    "proconsul/client/basic": basicClient,
     "proconsul/unstable": unstable,
   }),
 };

@@ -14,7 +14,7 @@ import {
   rule,
   string,
 } from "../../../core/values/rules.ts";
-import type { Client } from "../../client/create.ts";
+import type { Client } from "../../client/fetch/types.ts";
 
 /** A subcommand of `consul`. It runs in the process of the command line, and not in an agent. */
 export interface PluginCommand<Flags extends CommandFlags = CommandFlags> {

@@ -10,7 +10,7 @@ import { errorReply, HttpError } from "../../../plugins/http/reply.ts";
 import { anyCancel } from "../../../plugins/http/request.ts";
 import { type HttpRequest, httpRoutes, routeTableExtensionPoint } from "../../../plugins/http/route.ts";
 import { cleanPath } from "../../../plugins/http/target.ts";
-import type { Client } from "../../client/create.ts";
+import type { Client } from "../../client/fetch/types.ts";
 import { createCallerClient } from "../support/caller.ts";
 import {
   hasResponse,

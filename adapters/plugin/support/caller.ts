@@ -5,18 +5,19 @@ import { abortWith } from "../../../core/time/cancel-source.ts";
 import { readConsistency, readDatacenter, readToken, refuseNamespace } from "../../../plugins/http/query.ts";
 import { HttpError } from "../../../plugins/http/reply.ts";
 import type { HttpRequest } from "../../../plugins/http/route.ts";
-import type { Client } from "../../client/create.ts";
 import { ConsulError } from "../../client/errors.ts";
-import type { ClientOptions, Consistency } from "../../client/transport.ts";
+import type { Client, ClientOptions } from "../../client/fetch/types.ts";
+import type { Consistency } from "../../client/transport.ts";
 import { createInProcessClient } from "./client.ts";
 import { withResponse } from "./responses.ts";
 import type { PluginScope } from "./scope.ts";
 import { ownerOfError } from "./status.ts";
 
 /** The client is closed when `ended` aborts. */
-export function createCallerClient({ internals }: PluginScope, request: HttpRequest, ended: AbortSignal): Client {
+export function createCallerClient({ internals, clientFactory }: PluginScope, request: HttpRequest, ended: AbortSignal): Client {
   const { client, disconnect } = createInProcessClient(internals, {
     ...readCallDefaults(request, internals.agent),
+    clientFactory,
     token: readToken(request) ?? "",
     from: request.from,
     onError: (error) => internals.logger.log("debug", "A background request of a caller failed", { error: messageOf(error) }),

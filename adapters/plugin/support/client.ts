@@ -8,16 +8,18 @@ import type { Address } from "../../../core/ports/mod.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { inProcessHttpApiPoint } from "../../../plugins/http/route.ts";
 import { parseOptions } from "../../client/arguments.ts";
-import { type Client, createClientParts } from "../../client/create.ts";
 import { ConsulError } from "../../client/errors.ts";
-import { type ClientOptions, clientRules, type Interceptor } from "../../client/transport.ts";
+import { type ClientFactory, clientRules } from "../../client/fetch/client.ts";
+import type { Client, ClientOptions } from "../../client/fetch/types.ts";
+import type { Interceptor } from "../../client/transport.ts";
 
 /** The time that a client has to release its locks and to deregister its services. */
 const clientCloseTimeout: Millis = 2000;
 
-interface InProcessClientOptions extends Pick<ClientOptions, "datacenter" | "consistency"> {
+interface InProcessClientOptions extends Omit<ClientOptions, "address" | "fetch" | "handleSignals"> {
+  readonly clientFactory: ClientFactory;
   /** With "", the agent uses its default token. */
-  readonly token: string;
+  readonly token: NonNullable<ClientOptions["token"]>;
   /** The address of the HTTP client on whose behalf the requests are made, if there is one. */
   readonly from?: Address;
   readonly onError: (error: Error) => void;
@@ -30,13 +32,16 @@ interface InProcessClientOptions extends Pick<ClientOptions, "datacenter" | "con
 
 export interface InProcessClient {
   readonly client: Client;
-  /** Closes the client, and makes all later calls reject with "closed". */
+  /**
+   * Closes the client and its connections to services, and makes all later calls reject with
+   * "closed".
+   */
   disconnect(): Promise<void>;
 }
 
 export function createInProcessClient(
   agent: Pick<InternalContext<unknown>, "extensions" | "runtime">,
-  { from, onFailure, onActiveChange, intercept = (send) => send(), ...given }: InProcessClientOptions,
+  { clientFactory, from, onFailure, onActiveChange, intercept = (send) => send(), ...given }: InProcessClientOptions,
 ): InProcessClient {
   let isConnected = true;
 
@@ -63,14 +68,14 @@ export function createInProcessClient(
 
   // With an address, the client ignores the CONSUL_HTTP_* variables of the agent's environment.
   const options = {
+    shutdownDelay: 0,
+    shutdownTimeout: clientCloseTimeout,
     ...parseOptions(clientRules, given),
     address: "http://agent",
     fetch,
     intercept: interceptAndYield,
-    shutdownDelay: 0,
-    shutdownTimeout: clientCloseTimeout,
   };
-  const parts = createClientParts(options, ({ participants }) => onActiveChange?.(participants.size > 0));
+  const parts = clientFactory(options, { onChange: ({ participants }) => onActiveChange?.(participants.size > 0) });
   const client = onFailure ? observeFailures(parts.client, onFailure) : parts.client;
 
   return {
@@ -78,6 +83,7 @@ export function createInProcessClient(
     async disconnect() {
       await client.close();
       isConnected = false;
+      parts.sender.close?.();
     },
   };
 }

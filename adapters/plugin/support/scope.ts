@@ -1,5 +1,6 @@
 import type { InternalContext } from "../../../core/plugin/plugin.ts";
 import type { Cancel } from "../../../core/types/cancel.ts";
+import type { ClientFactory } from "../../client/fetch/client.ts";
 import type { StatusTracker } from "./status.ts";
 
 /** All that an extension point needs to know about the plugin that extends it. */
@@ -10,6 +11,7 @@ export interface PluginScope {
    */
   readonly internals: InternalContext<unknown>;
   readonly status: StatusTracker;
+  readonly clientFactory: ClientFactory;
   /** Aborted when the plugin begins to stop, and when its `setup` or `start` has failed. */
   readonly stopping: Cancel;
   /** Throws if the program is built without the feature. `subject` begins the message. */

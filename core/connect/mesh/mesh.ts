@@ -1,5 +1,5 @@
 /**
- * The mesh as one service sees it. `consul connect proxy` uses it, and so do `connect` and `serve`
+ * The mesh as one service sees it. `consul connect proxy` uses it, and so does the mutual TLS
  * of `proconsul/client`. It needs only an agent's HTTP API, so the agent may be a real Consul.
  *
  *   out:  targets.ts ─► TCP ─► TLS ─► is the URI that of the target?

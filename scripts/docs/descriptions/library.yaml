@@ -3,9 +3,9 @@
 
 For applications:
   proconsul: Starts an agent, or a whole cluster for a test, in your own process.
-  proconsul/client: A client of the HTTP API, which works with any Consul. On Node, Bun and Deno it also
-    connects to and serves other services with mutual TLS.
-  proconsul/fetch: The client with calls by service name, and with the registration of a running server.
+  proconsul/client: The client, which works with any Consul. It calls the HTTP API, registers servers,
+    and calls services by name. On Node, Bun and Deno it also has mutual TLS.
+  proconsul/client/basic: A smaller client for web pages, which calls only the HTTP API.
   proconsul/web: Starts a server without sockets, in a browser or under workerd.
   proconsul/edge: Runs a server in a Durable Object of Cloudflare Workers.
   proconsul/features: The optional features that run on every runtime, to choose from at the edge.

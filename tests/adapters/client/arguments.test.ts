@@ -1,7 +1,6 @@
 /** Arguments as plain JavaScript gives them, to the client and to an embedded agent. */
 import { Readable } from "node:stream";
-import { createClient } from "../../../adapters/client/mesh/fetch.ts";
-import { connect, serve } from "../../../adapters/client/mesh/mesh.ts";
+import { createClient } from "../../../adapters/client/mesh/mesh.ts";
 import type { ConfigInput } from "../../../core/config/input.ts";
 import { parseDuration } from "../../../core/go/duration.ts";
 import { duration } from "../../../core/values/rules.ts";
@@ -13,6 +12,7 @@ import { waitLimit } from "../../support/wait-limit.ts";
 const offline = { fetch: () => Promise.reject(new Error("a request was sent")) };
 const consul = createClient(offline);
 const { kv } = consul;
+const { serve } = createClient({ ...offline, as: "web" });
 const work = () => {};
 const http = "http://127.0.0.1:2/";
 const untyped = (call: (...given: never[]) => unknown, ...given: unknown[]) => call(...(given as never[])) as Promise<unknown>;
@@ -51,9 +51,9 @@ describe("the arguments of the client", () => {
     ["an infinite ttl", /ttl/, consul.register, { name: "web", ttl: Infinity }],
     ["a check with two targets", /check/, consul.register, { name: "web", check: { http, tcp: "a:1", interval: "1s" } }],
     ["a misspelt option for a server", /nearest is "tags"/, consul.register, { close() {} }, { name: "a", tag: [] }],
-    ["a misspelt nested option of connect", /consul has no "adress"/, connect, "a", { as: "b", consul: { adress: "c" } }],
-    ["swapped arguments of serve", /handler/, serve, "a", {}, work],
-    ["a wrong port for serve", /port/, serve, "a", work, { port: "http", consul: offline }],
+    ["serve without the option as", /as: "web"/, consul.serve, work],
+    ["swapped arguments of serve", /handler/, serve, {}, work],
+    ["a wrong port for serve", /port/, serve, work, { port: "http" }],
   ];
   for (const [flaw, message, ...call] of rejected)
     it(`the client rejects ${flaw} before it sends anything`, () =>

@@ -1,7 +1,7 @@
 /** `proconsul/client` before our own agent, on the runtime of the test. */
 import { after, before } from "node:test";
 import { runInNewContext } from "node:vm";
-import { createClient } from "../../../adapters/client/client.ts";
+import { createBasicClient } from "../../../adapters/client/basic.ts";
 import type { AgentHandle } from "../../support/embedded.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -19,7 +19,7 @@ describe("proconsul/client", () => {
 
   it("register() replaces an equal registration of its process, and counts an error of another realm as critical", async () => {
     const paths: string[] = [];
-    const consul = createClient({
+    const consul = createBasicClient({
       address: agent.url!,
       timeout: waitLimit,
       fetch(url, init) {
@@ -43,7 +43,7 @@ describe("proconsul/client", () => {
 
   it("kv.transaction rejects with the status 403 if a permission is missing", async () => {
     await using secured = await createAgent({ config: { acl: { enabled: true, default_policy: "deny" } } });
-    const { kv } = createClient({ address: secured.url!, timeout: waitLimit });
+    const { kv } = createBasicClient({ address: secured.url!, timeout: waitLimit });
     await assert.rejects(kv.transaction([{ verb: "set", key: "a", value: 1 }]), { code: "permission-denied", status: 403 });
   });
 
@@ -51,13 +51,13 @@ describe("proconsul/client", () => {
     const management = crypto.randomUUID();
     const acl = { enabled: true, default_policy: "deny", tokens: { initial_management: management, agent: management } };
     await using secured = await createAgent({ config: { acl } });
-    const admin = createClient({ address: secured.url!, token: management });
+    const admin = createBasicClient({ address: secured.url!, token: management });
     const creation = { method: "PUT", body: { ServiceIdentities: [{ ServiceName: "cart" }] } } as const;
     const logIn = () => admin.request<Record<"AccessorID" | "SecretID", string>>("/v1/acl/token", creation);
     const first = await logIn();
     let token = first.SecretID;
     let isHealthy = false;
-    const consul = createClient({ address: secured.url!, token: () => token, onError() {} });
+    const consul = createBasicClient({ address: secured.url!, token: () => token, onError() {} });
     // This check must keep its status through the second registration.
     const checks = [{ id: "other", ttl: "1h" }];
     await using _registration = await consul.register({ name: "cart", ttl: 300, check: () => isHealthy, checks });
@@ -70,7 +70,7 @@ describe("proconsul/client", () => {
 
   it("proconsul/client moves a watch and a registration to another agent when the first one stops", async () => {
     const first = await createAgent({ config: { node_name: "first", server: false, retry_join: [agent.joinAddress] } });
-    const consul = createClient({ address: [first.url!, agent.url!], timeout: waitLimit, onError() {} });
+    const consul = createBasicClient({ address: [first.url!, agent.url!], timeout: waitLimit, onError() {} });
     await using _registration = await consul.register({ name: "moving", address: "10.0.0.1", ttl: 300 });
     let stopped: Promise<void> | undefined;
     for await (const instances of consul.service("moving").watch()) {

@@ -24,7 +24,6 @@ export class FakeAgent {
   intercept: (request: AgentRequest) => unknown = () => {};
   readonly options = {
     address: "a",
-    handleSignals: false,
     fetch: (url: string, init: RequestInit) => this.#answer(new URL(url), init),
     onError: (error: Error) => void this.errors.push(error),
   };

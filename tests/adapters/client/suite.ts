@@ -3,14 +3,14 @@
  * run in workerd and Chromium. Exact times are the subject of tests/adapters/client/scripted.
  */
 import {
-  type Client,
-  type ClientOptions,
+  type BasicClient,
+  type BasicClientOptions,
   type ConsulError,
-  createClient,
+  createBasicClient,
   type HealthOptions,
   type Watch,
   type WorkContext,
-} from "../../../adapters/client/client.ts";
+} from "../../../adapters/client/basic.ts";
 import { waitLimit } from "../../support/wait-limit.ts";
 
 /** The agent under test needs this configuration. */
@@ -25,7 +25,7 @@ function same(actual: unknown, expected: unknown): void {
   if (is !== wanted) throw new Error(`${is} should be ${wanted}`);
 }
 
-const connect = (options: ClientOptions): Client => createClient({ timeout: waitLimit, onError() {}, ...options });
+const connect = (options: BasicClientOptions): BasicClient => createBasicClient({ timeout: waitLimit, onError() {}, ...options });
 const codeOf = (call: Promise<unknown>): Promise<string> =>
   call.then(
     () => "no error",
@@ -40,7 +40,7 @@ async function until<State>(watch: Watch<State>, holds: (state: State) => boolea
 }
 
 /** A client whose requests and answers are lost while `isCut` says so. */
-function behindCable(address: string, isCut: () => boolean, options?: ClientOptions): Client {
+function behindCable(address: string, isCut: () => boolean, options?: BasicClientOptions): BasicClient {
   return connect({
     ...options,
     address,
@@ -52,7 +52,7 @@ function behindCable(address: string, isCut: () => boolean, options?: ClientOpti
   });
 }
 
-const cases: Record<string, (consul: Client, address: string) => Promise<void>> = {
+const cases: Record<string, (consul: BasicClient, address: string) => Promise<void>> = {
   async "proconsul/client KV stores text, JSON, bytes and empty values, also under keys with special characters"({ kv }) {
     const odd = "values/ü ?#%2F&+";
     await kv.put(odd, "价格 🚀");

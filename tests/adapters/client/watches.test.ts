@@ -3,13 +3,13 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { BlockingQueryCache } from "../../../adapters/client/fetch/watches.ts";
 import { withEnvironment } from "../../../adapters/client/mesh/environment.ts";
-import { type ClientOptions, createTransport } from "../../../adapters/client/transport.ts";
+import { type BasicClientOptions, createTransport } from "../../../adapters/client/transport.ts";
 import { assert, type Cleanup, describe, itWithCleanup } from "../../support/harness.ts";
 import { waitFor, waitLimit } from "../../support/wait-limit.ts";
 
 const respond = (body: string) => Response.json(body, { headers: { "X-Consul-Index": "1" } });
 
-function openCache(test: Cleanup, fetch: NonNullable<ClientOptions["fetch"]>) {
+function openCache(test: Cleanup, fetch: NonNullable<BasicClientOptions["fetch"]>) {
   const cache = new BlockingQueryCache(createTransport({ address: "agent", timeout: waitLimit, fetch }), 2 * waitLimit, () => {});
   test.after(() => cache.stop());
   return async (key = "key") => cache.latest<string, string>(key, () => ({ path: "/", shape: (body) => body }));
@@ -38,7 +38,7 @@ describe("BlockingQueryCache", () => {
     await once(server, "listening");
     let attempts = 0;
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-    const fetchFromAgent = withEnvironment<ClientOptions>({ address: url }).fetch!;
+    const fetchFromAgent = withEnvironment<BasicClientOptions>({ address: url }).fetch!;
     assert.equal(
       await openCache(test, async (_, init) => (attempts++ < 2 ? fetchFromAgent(url, init) : respond("room")))(),
       "room",

@@ -2,9 +2,9 @@
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import type { AddressInfo } from "node:net";
-import { type ConsulError, createClient, type FetchClientOptions } from "../../../adapters/client/mesh/fetch.ts";
-import { serve } from "../../../adapters/client/mesh/mesh.ts";
+import { type ClientOptions, type ConsulError, createClient } from "../../../adapters/client/mesh/mesh.ts";
 import { assert } from "../../support/harness.ts";
+import { serveAs } from "../../support/mesh-client.ts";
 import { waitFor, waitLimit } from "../../support/wait-limit.ts";
 
 export const codeOf = (call: Promise<unknown>): Promise<string> =>
@@ -18,7 +18,7 @@ export const timeoutPattern = (millis: number): RegExp =>
   new RegExp(`requestTimeout of ${millis} ms|no connection within the timeout of the request`);
 
 /** A client, and instances that answer with their ID, the path and the header "via". */
-export function createSite(address: string, options: FetchClientOptions = {}) {
+export function createSite(address: string, options: ClientOptions = {}) {
   const consul = createClient({ address, timeout: waitLimit, onError() {}, ...options });
   const put = (path: string, body: object) => consul.request(path, { method: "PUT", body });
   const kills: (() => void)[] = [];
@@ -85,8 +85,8 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
   async "consul.fetch finds a name with capitals in the mesh, but accepts no certificate of a third spelling"(_, address) {
     const options = { consul: { address, timeout: waitLimit, shutdownDelay: 0 }, address: "127.0.0.1" };
     using site = createSite(address, { as: "web" });
-    await using _lower = await serve("spelt", () => new Response("lower"), options);
-    await using upper = await serve("SPELT", () => new Response("upper"), options);
+    await using _lower = await serveAs("spelt", () => new Response("lower"), options);
+    await using upper = await serveAs("SPELT", () => new Response("upper"), options);
     // The first list of instances decides which spelling the client trusts.
     for await (const rows of site.consul.watch<object[]>("/v1/health/connect/spelt")) if (rows.length === 2) break;
     await site.reaches("http://SPELT/", "upper");
@@ -211,7 +211,7 @@ export const cases: Record<string, (site: ReturnType<typeof createSite>, address
 
   async "consul.fetch calls mesh services with mutual TLS and never falls back to plaintext"({ consul, start, list }, address) {
     const options = { consul: { address, timeout: waitLimit, onError() {} }, address: "127.0.0.1" };
-    await using server = await serve("vault", (_request, caller) => new Response(caller.service), options);
+    await using server = await serveAs("vault", (_request, { peer }) => new Response(peer.service), options);
     const plain = await start("legacy", "legacy");
     await start("other", "other");
     await list("vault", "impostor", plain.port, { Connect: { Native: true }, Weights: { Passing: 100, Warning: 1 } });

@@ -14,7 +14,7 @@ const instance = `const server = require("node:http").createServer((_, response)
 server.listen(0, "127.0.0.1", () => console.log(server.address().port));
 process.stdin.resume().on("end", () => process.exit());`;
 /** It imports the package by its name, so each runtime gets the build that its users get. */
-const caller = `import { createClient } from "proconsul/fetch";
+const caller = `import { createClient } from "proconsul/client";
 const [agent, instance, seconds] = process.argv.slice(2);
 const consul = createClient(agent);
 const turn = async (call) => {

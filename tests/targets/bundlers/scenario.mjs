@@ -1,7 +1,7 @@
 // The application that is bundled. It reaches the code that the package loads on demand.
 import { createAgent } from "proconsul";
 import { createClient } from "proconsul/client";
-import { createClient as createFetchClient } from "proconsul/fetch";
+import { createBasicClient } from "proconsul/client/basic";
 
 /** `address` is that of an agent outside the bundle. `config` is for the agent inside it. */
 export async function runScenario({ address, config, timeout }) {
@@ -9,12 +9,12 @@ export async function runScenario({ address, config, timeout }) {
 }
 
 async function useClient(address, timeout) {
-  const consul = createClient({ address, timeout });
+  const consul = createBasicClient({ address, timeout });
   await consul.lock("lock", () => consul.kv.put("greeting", "hello"));
   const { text } = await consul.kv.get("greeting");
   await consul.close();
 
-  const caller = createFetchClient({ address, timeout, shutdownDelay: 0 });
+  const caller = createClient({ address, timeout, shutdownDelay: 0 });
   await caller.register({ name: "caller", id: "caller" });
   const response = await caller.fetch("http://store/v1/kv/greeting?raw", { signal: new AbortController().signal });
   const fetched = await response.text();

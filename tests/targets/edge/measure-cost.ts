@@ -7,7 +7,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { describe, it, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createClient } from "../../../adapters/client/client.ts";
+import { createBasicClient } from "../../../adapters/client/basic.ts";
 import { assert } from "../../support/harness.ts";
 import { deploy, token } from "./deployment.ts";
 import { meteredWorker, type Usage } from "./metered.ts";
@@ -25,7 +25,7 @@ type Workload = (edge: Edge) => Promise<() => unknown>;
 function instances(count: number): Workload {
   const heartbeatInterval = 5000;
   return async (edge) => {
-    const consul = createClient({ address: edge.workerd.url, token });
+    const consul = createBasicClient({ address: edge.workerd.url, token });
     const starting = Array.from({ length: count }, async (_, at) => {
       await sleep((at * heartbeatInterval) / count);
       return consul.register({ name: `web-${at}`, address: "192.0.2.1", port: 8000 + at });

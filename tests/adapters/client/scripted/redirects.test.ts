@@ -191,7 +191,7 @@ itInVirtualTime(
       assert.deepEqual((await consul.fetch("http://web/")).url, "");
     await consul.close();
     assert.deepEqual(pendingTimers(), 0);
-    assert.throws(() => createClient({ as: "me" }), { code: "bad-request" });
+    assert.throws(() => createClient({ as: "me" }), { code: "not-supported" });
     assert.throws(() => createClient({ tls: {} }), /"tls" needs/);
   },
 );

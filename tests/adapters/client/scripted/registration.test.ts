@@ -1,5 +1,5 @@
 /** Heartbeats, predecessors and the removal of a registration. */
-import type { RegistrationOptions } from "../../../../adapters/client/client.ts";
+import type { RegistrationOptions } from "../../../../adapters/client/basic.ts";
 import { createClientParts } from "../../../../adapters/client/create.ts";
 import { processTag } from "../../../../adapters/client/definition.ts";
 import { platform as systemPlatform } from "../../../../adapters/client/mesh/platform.ts";
@@ -21,7 +21,7 @@ function start(address = ["a"], network = "here") {
     bindLoopbackPort: async (port) => (port === 1 || held.has(port) ? undefined : hold(port || 9)),
     lockInstanceId: async (id) => hold(id),
   };
-  const consul = createClientParts({ ...agent.options, address }, undefined, platform).client;
+  const consul = createClientParts({ ...agent.options, address }, { platform }).client;
   return {
     agent,
     consul,

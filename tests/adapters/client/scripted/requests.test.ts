@@ -1,19 +1,19 @@
 /** Addresses, requests, keys, watches and locks of `proconsul/client`. */
 import { getEventListeners } from "node:events";
-import { type ClientOptions, ConsulError, createClient } from "../../../../adapters/client/client.ts";
+import { type BasicClientOptions, ConsulError, createBasicClient } from "../../../../adapters/client/basic.ts";
 import { assert, it } from "../../../support/harness.ts";
 import { FakeAgent, range, silence, status } from "../fake-agent.ts";
 import { durationOf, itInVirtualTime, now, pendingTimers, replace, sleep } from "./virtual-time.ts";
 
-function start(options: ClientOptions = {}) {
+function start(options: BasicClientOptions = {}) {
   const agent = new FakeAgent();
-  return { agent, consul: createClient({ ...agent.options, ...options }) };
+  return { agent, consul: createBasicClient({ ...agent.options, ...options }) };
 }
 
 itInVirtualTime("the client completes an address from its option or its variables, and refuses a malformed one", async (test) => {
   const urlOf = async (address?: string | string[], env = {}) => {
     replace(test, globalThis, { process: Object.create(process, { env: { value: env } }) });
-    return createClient({ address, fetch: async (url) => Response.json(url) }).request("/x");
+    return createBasicClient({ address, fetch: async (url) => Response.json(url) }).request("/x");
   };
   assert.deepEqual(await urlOf(), "http://127.0.0.1:8500/x");
   for (const [address, url] of [
@@ -43,11 +43,11 @@ itInVirtualTime(
     )) {
       const env = { CONSUL_HTTP_SSL: "1", CONSUL_HTTP_SSL_VERIFY: "true", [`CONSUL_${name}`]: "False" };
       replace(test, globalThis, { process: Object.create(process, { env: { value: env } }) });
-      assert.throws(() => createClient(), { code: "bad-request", message: new RegExp(`^CONSUL_${name} needs`) });
-      createClient(name === "HTTP_TOKEN_FILE" ? { token: "" } : { fetch });
-      createClient("https://a");
+      assert.throws(() => createBasicClient(), { code: "bad-request", message: new RegExp(`^CONSUL_${name} needs`) });
+      createBasicClient(name === "HTTP_TOKEN_FILE" ? { token: "" } : { fetch });
+      createBasicClient("https://a");
       env.CONSUL_HTTP_SSL = "0";
-      if (!/TOKEN|AUTH/.test(name)) createClient();
+      if (!/TOKEN|AUTH/.test(name)) createBasicClient();
     }
   },
 );
@@ -205,7 +205,7 @@ itInVirtualTime(
     replace(test, console, { warn: (text: string) => warnings.push(text) });
     replace(test, Math, { random: () => 0.5 });
     const agent = new FakeAgent();
-    const consul = createClient({ address: "a", fetch: agent.options.fetch });
+    const consul = createBasicClient({ address: "a", fetch: agent.options.fetch });
     const watch = consul.watch("/v1/kv/k", { query: { a: 1 } });
     await watch.next();
     agent.intercept = ({ line }) => (line.includes("a=1&index") ? silence() : status(500));
@@ -267,7 +267,7 @@ it("instanceof ConsulError holds for the errors of another copy of the client, a
 });
 
 /** The client gets the session "mine". */
-function startLocking(Session: string | undefined, options?: ClientOptions) {
+function startLocking(Session: string | undefined, options?: BasicClientOptions) {
   const { agent, consul } = start(options);
   const grant = (Session?: string) => agent.set("kv/k", [{ Session, ModifyIndex: 7, Value: Session && btoa("holder") }]);
   agent.intercept = ({ line }) => line.endsWith("create") && Response.json({ ID: "mine" });

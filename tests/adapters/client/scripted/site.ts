@@ -1,7 +1,9 @@
-/** A client of `proconsul/fetch` whose agent and instances a test plays. */
-import { createFetchClient } from "../../../../adapters/client/fetch/client.ts";
+/** A client whose agent and instances a test plays. */
+import { assembleClient, clientRules } from "../../../../adapters/client/fetch/client.ts";
 import { AttemptError, type Destination, type Sender } from "../../../../adapters/client/fetch/sending.ts";
-import type { FetchClientOptions, FetchInit } from "../../../../adapters/client/fetch/types.ts";
+import type { ClientOptions, FetchInit } from "../../../../adapters/client/fetch/types.ts";
+import { updateSignalListeners } from "../../../../adapters/client/signals.ts";
+import { parseClientOptions } from "../../../../adapters/client/transport.ts";
 import { FakeAgent, range } from "../fake-agent.ts";
 
 interface Attempt extends Destination {
@@ -14,7 +16,7 @@ interface Attempt extends Destination {
 type Reply = number | Response | AttemptError["outcome"];
 
 /** The service "web" has `size` instances, and "other" has one with the address "spare". */
-export function createSite(size = 1, options: FetchClientOptions = {}) {
+export function createSite(size = 1, options: ClientOptions = {}) {
   const agent = new FakeAgent();
   const attempts: Attempt[] = [];
   const sender: Sender = {
@@ -27,7 +29,8 @@ export function createSite(size = 1, options: FetchClientOptions = {}) {
       return typeof reply === "number" ? new Response(null, { status: reply }) : reply;
     },
   };
-  const { client: consul, context } = createFetchClient({ ...agent.options, ...options }, () => sender);
+  const parsed = parseClientOptions(clientRules, { ...agent.options, handleSignals: false, ...options });
+  const { client: consul, context } = assembleClient(parsed, { onChange: updateSignalListeners }, () => sender);
   agent.list("web", Array(size).fill({}));
   agent.list("other", [{ Address: "spare" }]);
   const site = {
