@@ -32,7 +32,7 @@ async function setUp(context: InternalContext<undefined>, auditPlugin: AuditPlug
   const instance = new PluginInstance({
     plugin: auditPlugin as Plugin,
     config,
-    token: "",
+    tokenIn: () => "",
     status,
     clock: runtime.clock,
     requireFeature() {},

@@ -93,26 +93,32 @@ export async function preparePlugins(options: UserPluginsOptions): Promise<Prepa
     if (isInternalPlugin(plugin)) continue;
     const { name } = plugin;
     const module = modules.find((each) => each.plugin?.name === name);
-    const blocks = entries.filter((entry) => entry.module === name);
-    const settings = module?.settings ?? mergePluginSettings(blocks);
+    const blocks = module?.blocks ?? entries.filter((entry) => entry.module === name);
+    const settings = mergePluginSettings(blocks);
     const status = module?.status ?? new StatusTracker({ name, source: "program" }, runtime);
     if (module === undefined) options.onPluginObject?.(status);
+    status.version = plugin.version;
     status.isRequired = settings.required ?? plugin.required ?? false;
 
-    const isWanted = !options.areObjectsOptIn || module !== undefined || blocks.length > 0 || status.isRequired;
+    const isWanted = !options.areObjectsOptIn || blocks.length > 0 || status.isRequired;
     if (!isWanted && plugin.setup !== undefined) {
       status.state = "off";
       offPlugins.push(providersOnly(plugin, status));
       continue;
     }
 
+    // A reload replaces the entries, but keeps their positions.
+    const positions = blocks.map((block) => entries.indexOf(block));
+    const tokenIn = (current: readonly PluginEntry[]) =>
+      mergePluginSettings(positions.map((at) => current[at] ?? {})).token ?? "";
+
     const config = await parseConfig(plugin, settings, runtime);
     instances.push(
       new PluginInstance({
         plugin,
         config,
-        token: settings.token ?? "",
         clientFactory: options.clientFactory,
+        tokenIn,
         status,
         clock: runtime.clock,
         requireFeature: (feature, subject) => requireFeature(without, feature, subject, options.leftOutSuffix),

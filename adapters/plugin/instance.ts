@@ -7,6 +7,7 @@
  */
 
 import type { PluginStatus } from "../../core/api/plugins.ts";
+import type { PluginEntry } from "../../core/config/plugins.ts";
 import { AgentError } from "../../core/errors/errors.ts";
 import { discoveryProviders } from "../../core/plugin/discovery.ts";
 import { createPluginLogger } from "../../core/plugin/logger.ts";
@@ -47,9 +48,10 @@ interface PluginInstanceOptions {
   readonly plugin: Plugin;
   /** The block `config`, as the plugin's schema has returned it. */
   readonly config: unknown;
-  readonly token: string;
   /** Default: that of a runtime without sockets. */
   readonly clientFactory?: ClientFactory | undefined;
+  /** Finds the plugin's token in the agent's current `plugins`. "" stands for the default token. */
+  readonly tokenIn: (entries: readonly PluginEntry[]) => string;
   readonly status: StatusTracker;
   readonly clock: Clock;
   readonly requireFeature: PluginScope["requireFeature"];
@@ -91,7 +93,7 @@ export class PluginInstance implements InternalPlugin {
 
   /** Rejects only if the plugin is required. */
   async setup(agentInternals: InternalContext<undefined>): Promise<Lifecycle> {
-    const { plugin, token, clock } = this.#options;
+    const { plugin, tokenIn, clock } = this.#options;
     const status = this.#status;
     const { internals, commit, discard } = stageRegistrations(agentInternals);
     const scope: PluginScope = {
@@ -103,6 +105,7 @@ export class PluginInstance implements InternalPlugin {
       waitUntilRunning: () => this.waitUntilRunning(),
       waitUntilStarted: () => this.waitUntilRunning().then(() => this.#hasStarted),
     };
+    const token = () => tokenIn(internals.agent.config.plugins);
     this.#connection = createPluginClient(scope, token, () => this.#isInSetup);
 
     try {

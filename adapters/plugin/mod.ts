@@ -26,7 +26,7 @@ export type { PluginRoute, RouteContext, RouteHandler, RoutePermission } from ".
 
 // Health checks.
 
-export type { CheckResult, CheckType } from "./extensions/check-types.ts";
+export type { CheckContext, CheckResult, CheckType } from "./extensions/check-types.ts";
 
 // Background tasks, events and metrics.
 

@@ -12,6 +12,7 @@ const providerRule = rule<DiscoveryProvider>(
 
 const pluginRules: Rules<Plugin> = {
   name: nonEmpty,
+  version: nonEmpty,
   config: schemaRule,
   required: boolean,
   providers: listOf(providerRule),
@@ -34,7 +35,8 @@ export function parsePlugin(given: unknown): Plugin {
   if (fields.discover !== undefined) {
     const other = (["setup", "commands", "providers"] as const).find((key) => fields[key] !== undefined);
     if (other !== undefined) throw new TypeError(`${label} has both ${other} and discover. Move discover into providers`);
-    return { name: fields.name, required: fields.required === true, providers: [providerRule(given, label)] };
+    const version = fields.version === undefined ? {} : { version: nonEmpty(fields.version, `${label}.version`) };
+    return { name: fields.name, ...version, required: fields.required === true, providers: [providerRule(given, label)] };
   }
 
   if (Object.hasOwn(fields, "start") || Object.hasOwn(fields, "stop"))

@@ -10,6 +10,7 @@ import { pause } from "../../core/ports/clock.ts";
 import { errorFromText } from "../../core/rpc/error-text.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { anyCancel } from "../../plugins/http/request.ts";
+import { addressOfPlugin } from "../../plugins/http/route.ts";
 import { ConsulError } from "../client/errors.ts";
 import type { Interceptor } from "../client/transport.ts";
 import { createInProcessClient, disconnectedError, type InProcessClient } from "./support/client.ts";
@@ -31,7 +32,7 @@ const noClusterCodes: readonly ErrorCode[] = ["no-servers", "no-leader", "unreac
 const nodeNotRegistered =
   /^[^"]*(?:Missing node registration|Missing check 'serfHealth'|Check 'serfHealth' is in critical state)/;
 
-export function createPluginClient(scope: PluginScope, token: string, isInSetup: () => boolean): InProcessClient {
+export function createPluginClient(scope: PluginScope, token: () => string, isInSetup: () => boolean): InProcessClient {
   const { internals, status, stopping } = scope;
   const { clock } = internals.runtime;
   let pendingCalls = 0;
@@ -91,7 +92,8 @@ export function createPluginClient(scope: PluginScope, token: string, isInSetup:
   };
 
   const onError = (error: Error): void => status.reportError("failed in a watch, lock or registration", error);
-  return createInProcessClient(internals, { clientFactory: scope.clientFactory, token, intercept, onError });
+  const from = addressOfPlugin(status.name);
+  return createInProcessClient(internals, { clientFactory: scope.clientFactory, token, from, intercept, onError });
 }
 
 function isTooEarly(error: ConsulError): boolean {

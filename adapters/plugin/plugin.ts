@@ -34,6 +34,8 @@ import type { Schema } from "./support/schema.ts";
 export interface Plugin<Config = unknown> {
   /** Identifies the plugin in the log and in `consul plugin list`. It must be unique. */
   readonly name: string;
+  /** Any text, such as "1.2.0", for `consul plugin list` and the web UI. Default: none. */
+  readonly version?: string;
   /**
    * Validates the plugin's `config` block. If the block is invalid, the agent does not start.
    * Without a schema, `setup` receives the block unchecked.
@@ -51,7 +53,7 @@ export interface Plugin<Config = unknown> {
   readonly commands?: readonly PluginCommand[];
   /**
    * Registers the plugin's extensions. It is called before the agent starts, and by
-   * `consul validate -load-plugins`, so open connections in `start` instead. If it throws or takes
+   * `consul validate -load-plugins`, so it must not open connections. If it throws or takes
    * more than 15 s, none of the extensions is added.
    */
   setup?(context: PluginContext<Config>): PluginLifecycle | void | Promise<PluginLifecycle | void>;
@@ -61,7 +63,8 @@ export interface Plugin<Config = unknown> {
 export interface PluginLifecycle {
   /**
    * Called once when the agent is up. The plugin's routes and tasks wait for it, but the agent does
-   * not. If it throws, the plugin is marked as failed and is stopped.
+   * not. If it throws, the plugin is stopped, and stays failed until the agent restarts. So connect
+   * to other systems on first use, or in a task.
    */
   start?(): unknown;
   /**

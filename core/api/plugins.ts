@@ -11,6 +11,8 @@ export type PluginState = "starting" | "running" | "failed" | "stopped" | "off";
 export interface PluginStatus {
   /** The plugin's name, or the path of a module that could not be loaded. */
   readonly name: string;
+  /** The `version` that the plugin declares, if any. */
+  readonly version?: string;
   /** The path of the module, "built-in", or "program" for an object that the program passed in. */
   readonly source: string;
   /** Where the plugin is in its life cycle. */

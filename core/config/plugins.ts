@@ -33,6 +33,22 @@ export function mergePluginSettings(blocks: readonly PluginSettings[]): PluginSe
   return merged;
 }
 
+/**
+ * Returns the `running` entries, in their order, with the tokens of the same blocks in `next`. A
+ * block that `next` lacks keeps its token.
+ */
+export function withTokensOf(next: readonly PluginEntry[], running: readonly PluginEntry[]): readonly PluginEntry[] {
+  const unmatched = [...next];
+  return running.map((entry) => {
+    const at = unmatched.findIndex(({ module, namedIn }) => module === entry.module && namedIn === entry.namedIn);
+    if (at === -1) return entry;
+
+    const token = unmatched.splice(at, 1)[0]?.token;
+    const { token: _replaced, ...others } = entry;
+    return token === undefined ? others : { ...others, token };
+  });
+}
+
 /** Reads blocks by module, or a list of modules. Throws `config-invalid`. */
 export function readPlugins(value: HclValue): readonly PluginEntry[] {
   return [value].flat().flatMap<PluginEntry>((item) => {

@@ -2,6 +2,7 @@
 
 import { deepEqual } from "../values/same.ts";
 import type { AgentConfig } from "./config.ts";
+import { withTokensOf } from "./plugins.ts";
 
 export interface ReloadPlan {
   /** The running configuration, with every change that a reload may apply. */
@@ -14,7 +15,7 @@ export interface ReloadPlan {
 
 /**
  * The fields that a reload applies, each with its configuration key. A reload also takes over the
- * `warnings` of the new sources.
+ * `warnings` of the new sources, and the tokens in `plugins`.
  */
 export const reloadableFields: ReadonlyMap<string, string> = new Map([
   ["acl.tokens", "acl.tokens.default"],
@@ -101,7 +102,12 @@ export function planReload(running: AgentConfig, next: AgentConfig): ReloadPlan 
   const taken: Record<string, unknown> = { ...running, warnings: next.warnings };
   for (const field of Object.keys(next) as (keyof AgentConfig)[]) {
     if (field === "warnings") continue;
-    if ((groups as readonly string[]).includes(field)) {
+    if (field === "plugins") {
+      const plugins = withTokensOf(next.plugins, running.plugins);
+      taken[field] = plugins;
+      if (!deepEqual(plugins, running.plugins)) applied.push("plugins.token");
+      if (!deepEqual(plugins, next.plugins)) ignored.push(field);
+    } else if ((groups as readonly string[]).includes(field)) {
       taken[field] = planGroup(field, running[field] as Group, next[field] as Group, applied, ignored);
     } else if (!deepEqual(running[field], next[field])) {
       const applies = reloadableFields.has(field);

@@ -20,6 +20,8 @@ export interface InternalCheckType {
    * check that `validate` has refused.
    */
   run(definition: CheckDefinition, limits: RunLimits): Promise<CheckOutcome>;
+  /** Called when a check has been removed or replaced. Never throws. */
+  onRemoved?(definition: CheckDefinition): void;
 }
 
 /** Why a check cannot run. */

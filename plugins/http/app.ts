@@ -34,7 +34,7 @@ import { parseQueryString, type QueryValues } from "./query-string.ts";
 import { checkAllowedMethod, emptyReply, endpointBlockedReply, errorReply, type SharedReply, textReply } from "./reply.ts";
 import { ParsedRequest } from "./request.ts";
 import { RouteMetrics } from "./request-metrics.ts";
-import { callerIpOf, type HttpReply, type HttpRequest, inProcessAddress, type Route } from "./route.ts";
+import { callerIpOf, type HttpReply, type HttpRequest, isInProcess, type Route } from "./route.ts";
 import { replyWithCurrentIndex, type SharedReplyRead } from "./shared.ts";
 import { cleanPath, isPrintable, parseTarget } from "./target.ts";
 
@@ -280,7 +280,7 @@ export class HttpApp {
     if (query === undefined) return emptyReply(500);
     if (isEndpointBlocked(config, path)) return endpointBlockedReply;
     const rejection = route.methods.length > 0 ? checkAllowedMethod(method, route.methods) : undefined;
-    const isAllowed = from === inProcessAddress || isWriteAllowedFrom(config, method, from.host);
+    const isAllowed = isInProcess(from) || isWriteAllowedFrom(config, method, from.host);
     return rejection ?? (isAllowed ? undefined : textReply(403, "Access is restricted"));
   }
 

@@ -9,6 +9,7 @@ import type { Logger } from "../../core/ports/telemetry.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import { shortId } from "../../core/values/audit.ts";
 import { HttpError } from "./reply.ts";
+import { pluginAt } from "./route.ts";
 
 interface Logged {
   readonly method: string;
@@ -66,7 +67,13 @@ const unlogged: ReadonlySet<ErrorCode> = new Set([
 export function logError(context: { readonly logger: Logger }, request: Logged, error: unknown): void {
   if (error instanceof HttpError || (error instanceof AgentError && unlogged.has(error.code))) return;
   if (isRequestLimitError(error)) return;
-  context.logger.log("error", "Request error", { ...fieldsOf(request), error: withShortId(messageOf(error), request) });
+
+  const plugin = pluginAt(request.from);
+  context.logger.log("error", "Request error", {
+    ...fieldsOf(request),
+    ...(plugin !== undefined && { plugin }),
+    error: withShortId(messageOf(error), request),
+  });
 }
 
 /** Logs that a body was refused for its size. `setting` is the key that allows a larger one. */

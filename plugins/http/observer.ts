@@ -7,7 +7,7 @@ import type { Millis } from "../../core/types/ids.ts";
 import { type AuditDetails, shortId } from "../../core/values/audit.ts";
 import { isReadMethod } from "./access.ts";
 import { parseQueryString } from "./query-string.ts";
-import { inProcessAddress, type Route } from "./route.ts";
+import { isInProcess, type Route } from "./route.ts";
 
 /** A request's route, its decoded path, and its query string. */
 export interface RoutedTarget {
@@ -78,7 +78,7 @@ export class RequestObserver {
     now: Millis,
     audit?: AuditDetails,
   ): void {
-    const from = request.from === inProcessAddress ? undefined : request.from;
+    const from = isInProcess(request.from) ? undefined : request.from;
     this.#requests.count(from, secret, operation, now);
     if (!this.#requests.needsReport(now - begun, audit !== undefined || status === 403 || status === 401)) return;
 

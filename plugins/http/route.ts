@@ -153,9 +153,27 @@ export interface InProcessHttpApi {
 /** The origin of the agent's own requests. It is compared by identity, so nobody can forge it. */
 export const inProcessAddress: Address = { host: "127.0.0.1", port: 0 };
 
+const pluginsByAddress = new WeakMap<Address, string>();
+
+/** Like {@link inProcessAddress}, but the log shows the name of the plugin. */
+export function addressOfPlugin(name: string): Address {
+  const address = { ...inProcessAddress };
+  pluginsByAddress.set(address, name);
+  return address;
+}
+
+/** The name of the plugin whose client has sent a request, if any has. */
+export function pluginAt(from: Address): string | undefined {
+  return pluginsByAddress.get(from);
+}
+
+export function isInProcess(from: Address): boolean {
+  return from === inProcessAddress || pluginsByAddress.has(from);
+}
+
 /** The caller's IP address. Undefined for a Unix socket, and for the agent's own requests. */
 export function callerIpOf({ from }: { readonly from: Address }): string | undefined {
-  return from === inProcessAddress || from.host === "" ? undefined : from.host;
+  return isInProcess(from) || from.host === "" ? undefined : from.host;
 }
 
 /**

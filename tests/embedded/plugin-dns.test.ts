@@ -45,7 +45,15 @@ describe("addDnsZone", () => {
       Message: "failed in a DNS zone: bad.acme.internal: records[0].data must be an IPv4 address",
       Time: new Date(statusOf(agent, "hosts").lastError!.time).toISOString(),
     };
-    assert.deepEqual(first, { Name: "hosts", State: "running", Required: false, Source: "program", ErrorCount: 1, LastError });
+    assert.deepEqual(first, {
+      Name: "hosts",
+      Version: "",
+      State: "running",
+      Required: false,
+      Source: "program",
+      ErrorCount: 1,
+      LastError,
+    });
     assert.deepEqual(new Set(others.map(({ Source }) => Source)), new Set(["built-in"]));
   });
 

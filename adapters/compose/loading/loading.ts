@@ -5,7 +5,7 @@
  *   trust.ts      refuses a file that another user could have written or chosen
  *   uncaught.ts   keeps the errors that a plugin does not catch from exiting the agent
  */
-import { mergePluginSettings, type PluginEntry, type PluginSettings } from "../../../core/config/plugins.ts";
+import { mergePluginSettings, type PluginEntry } from "../../../core/config/plugins.ts";
 import { AgentError } from "../../../core/errors/errors.ts";
 import type { Runtime } from "../../../core/ports/mod.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
@@ -22,7 +22,8 @@ const importTimeout: Millis = 15_000;
 export interface LoadedModule {
   /** Undefined if the module could not be loaded. `status` then has the reason. */
   readonly plugin: Plugin | undefined;
-  readonly settings: PluginSettings;
+  /** The entries that name the module. */
+  readonly blocks: readonly PluginEntry[];
   readonly status: StatusTracker;
 }
 
@@ -40,15 +41,15 @@ interface LoadOptions {
  */
 export async function loadForAgent(entries: readonly PluginEntry[], options: LoadOptions): Promise<readonly LoadedModule[]> {
   const { runtime } = options;
-  const found = [...(await findAll(entries))].map(([file, settings]) => {
+  const found = [...(await findAll(entries))].map(([file, blocks]) => {
     const status = new StatusTracker({ name: file, source: file }, runtime);
-    return { file, settings, status };
+    return { file, blocks, status };
   });
   for (const { status } of found) await options.uncaught?.addModule(status);
 
   const names = new Set(options.takenNames);
   const modules: LoadedModule[] = [];
-  for (const { file, settings, status } of found) {
+  for (const { file, blocks, status } of found) {
     let exported: unknown;
     try {
       exported = await withTimeout(runtime.clock, importTimeout, importDefault(file));
@@ -57,12 +58,12 @@ export async function loadForAgent(entries: readonly PluginEntry[], options: Loa
 
       names.add(plugin.name);
       status.name = plugin.name;
-      modules.push({ plugin, settings, status });
+      modules.push({ plugin, blocks, status });
       runtime.logger.child("agent").log("info", "Loaded plugin", { plugin: plugin.name, file });
     } catch (error) {
-      status.isRequired = settings.required ?? Boolean(Object(exported).required);
+      status.isRequired = mergePluginSettings(blocks).required ?? Boolean(Object(exported).required);
       status.fail("could not be loaded", error);
-      modules.push({ plugin: undefined, settings, status });
+      modules.push({ plugin: undefined, blocks, status });
     }
   }
   return modules;
@@ -81,13 +82,13 @@ export async function loadForCommand(entries: readonly PluginEntry[], { clock }:
   return plugins;
 }
 
-/** Returns the settings by the real path of each module, so a file named twice is loaded once. */
-async function findAll(entries: readonly PluginEntry[]): Promise<ReadonlyMap<string, PluginSettings>> {
-  const found = new Map<string, PluginSettings>();
+/** Returns the entries by the real path of each module, so a file named twice is loaded once. */
+async function findAll(entries: readonly PluginEntry[]): Promise<ReadonlyMap<string, readonly PluginEntry[]>> {
+  const found = new Map<string, readonly PluginEntry[]>();
   for (const entry of entries) {
     const place = entry.namedIn === undefined ? "" : ` in ${entry.namedIn}`;
     const file = await findTrusted(entry).catch((error: unknown) => refuse(`"${entry.module}"${place}`, error));
-    found.set(file, mergePluginSettings([found.get(file) ?? {}, entry]));
+    found.set(file, [...(found.get(file) ?? []), entry]);
   }
   return found;
 }

@@ -1,4 +1,5 @@
 /** `addCheckType`: a kind of health check that definitions select with `type`. */
+
 import { timedOutOutput, truncateOutput } from "../../../core/agent/checks/output.ts";
 import type { CheckDefinition } from "../../../core/config/definitions/definitions.ts";
 import { validateCheckTypeName } from "../../../core/config/definitions/validate.ts";
@@ -11,6 +12,7 @@ import {
   type RunLimits,
 } from "../../../core/plugin/check-types.ts";
 import { pauseAwareClock } from "../../../core/ports/clock.ts";
+import { abortWith } from "../../../core/time/cancel-source.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import type { Json } from "../../../core/types/json.ts";
@@ -35,12 +37,46 @@ export interface CheckType<Settings = unknown> {
    * which leaves the decision to the agent's `allow_remote_check_types`.
    */
   readonly allowRemoteRegistration?: boolean;
+  /** Runs the check once. If it throws, the result is critical, with the error as its output. */
+  run(settings: Settings, context: CheckContext): CheckResult | Promise<CheckResult>;
+}
+
+/** The second argument of `CheckType.run`. */
+export interface CheckContext {
   /**
-   * Runs the check once. If it throws, the result is critical, with the error's message as output.
-   * `signal` is aborted at the check's `timeout` (default: 10 s), when the check is removed, and
-   * when the plugin stops.
+   * Aborted at the check's `timeout` (default: 10 s), and if the check is removed or the plugin
+   * stops during this run.
    */
-  run(settings: Settings, context: { readonly signal: AbortSignal }): CheckResult | Promise<CheckResult>;
+  readonly signal: AbortSignal;
+  /** All runs of a check get the same object, so it can be the key of a WeakMap. */
+  readonly check: {
+    /** Unique on this node. */
+    readonly id: string;
+    /** The `name` in the check's definition. */
+    readonly name: string;
+    /**
+     * Aborted when the check is deregistered or replaced, and when the plugin stops. A new address
+     * or port of its service counts as a replacement.
+     */
+    readonly removed: AbortSignal;
+  };
+  /** The instance to which the check belongs. Undefined for a check of the node. */
+  readonly service:
+    | {
+        /** Unique on this node. */
+        readonly id: string;
+        /** The name that all instances of the service share. */
+        readonly name: string;
+        /** The instance's IP address or host name, or else the address of this node. */
+        readonly address: string;
+        /** 0 if the instance has no port. */
+        readonly port: number;
+        /** Empty if the instance has none. */
+        readonly tags: readonly string[];
+        /** Empty if the instance has none. */
+        readonly meta: Readonly<Record<string, string>>;
+      }
+    | undefined;
 }
 
 /** The result of one run of a health check. */
@@ -79,6 +115,11 @@ export function addCheckType(scope: PluginScope, given: CheckType): void {
 
 /** What the runs of one check share, until the check is replaced. */
 interface CheckState {
+  readonly check: CheckContext["check"];
+  /** The address and port of the check's service. */
+  readonly endpoint: string;
+  /** Aborts `check.removed`. */
+  readonly end: () => void;
   unfinishedRuns: number;
   parsed?: ParsedSettings;
 }
@@ -122,6 +163,11 @@ class GuardedCheckType implements InternalCheckType {
     return { ...outcome, output: truncateOutput(outcome.output, limits.outputBytesMax) };
   }
 
+  onRemoved(check: CheckDefinition): void {
+    this.#states.get(check)?.end();
+    this.#states.delete(check);
+  }
+
   /** Does not wait for an aborted run, which would keep one of the slots that all checks share. */
   async #runWithin(check: CheckDefinition, { timeout, cancel }: RunLimits): Promise<CheckOutcome> {
     const { internals, stopping } = this.#scope;
@@ -141,8 +187,8 @@ class GuardedCheckType implements InternalCheckType {
 
   /** Never rejects. Resolves with undefined if the run was aborted. */
   async #runOnce(check: CheckDefinition, signal: AbortSignal): Promise<CheckOutcome | undefined> {
-    const state = this.#states.get(check) ?? { unfinishedRuns: 0 };
-    this.#states.set(check, state);
+    const service = this.#serviceOf(check);
+    const state = this.#stateOf(check, service);
     if (state.unfinishedRuns >= unfinishedRunsMax)
       return this.#blamePlugin("earlier runs have timed out and are still running. A run must end when its signal is aborted");
 
@@ -152,7 +198,7 @@ class GuardedCheckType implements InternalCheckType {
       if (state.parsed.kind !== "valid") return { status: "critical", output: state.parsed.message, certain: true };
       if (signal.aborted) return undefined;
 
-      const result = await this.#type.run(state.parsed.settings, { signal });
+      const result = await this.#type.run(state.parsed.settings, { signal, check: state.check, service });
       return signal.aborted ? undefined : this.#parseResult(result);
     } catch (error) {
       // Most errors, such as a refused connection, are the service's, so the plugin is not blamed.
@@ -160,6 +206,31 @@ class GuardedCheckType implements InternalCheckType {
     } finally {
       state.unfinishedRuns--;
     }
+  }
+
+  #stateOf(definition: CheckDefinition, service: CheckContext["service"]): CheckState {
+    // A reload can move a service, and leave the definition of its check unchanged.
+    const endpoint = service === undefined ? "" : `${service.address} ${service.port}`;
+    const known = this.#states.get(definition);
+    if (known?.endpoint === endpoint) return known;
+    known?.end();
+
+    const removal = new AbortController();
+    const check = { id: definition.id, name: definition.name, removed: removal.signal };
+    const state = { check, endpoint, end: abortWith(this.#scope.stopping, removal), unfinishedRuns: 0 };
+    this.#states.set(definition, state);
+    return state;
+  }
+
+  /** Returns a copy, so that the plugin cannot change the agent's state. */
+  #serviceOf({ serviceId }: CheckDefinition): CheckContext["service"] {
+    if (serviceId === "") return undefined;
+    const { local, config } = this.#scope.internals.agent;
+    const registered = local.services.get(serviceId)?.service;
+    if (registered === undefined) return undefined;
+
+    const { id, service, address, port, tags, meta } = registered;
+    return { id, name: service, address: address || config.advertiseAddr, port, tags: [...tags], meta: { ...meta } };
   }
 
   async #parseSettings({ settings = {} }: CheckDefinition): Promise<ParsedSettings> {

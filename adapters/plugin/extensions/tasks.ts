@@ -61,7 +61,7 @@ export class TaskRunner {
     this.#cancel = undefined;
 
     const { internals, status } = this.#scope;
-    const message = "it is still running. Pass the task's signal to its watches, locks and requests";
+    const message = "it is still running. Either it waits for the servers, as to release a lock, or it ignores its signal";
     await status.guard(`failed to stop a ${this.#kind}`, () =>
       withTimeout(internals.runtime.clock, taskStopTimeout, this.#lastRun, message),
     );

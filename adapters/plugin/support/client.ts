@@ -20,7 +20,7 @@ interface InProcessClientOptions extends Omit<ClientOptions, "address" | "fetch"
   readonly clientFactory: ClientFactory;
   /** With "", the agent uses its default token. */
   readonly token: NonNullable<ClientOptions["token"]>;
-  /** The address of the HTTP client on whose behalf the requests are made, if there is one. */
+  /** The HTTP client or the plugin on whose behalf the requests are made, if there is one. */
   readonly from?: Address;
   readonly onError: (error: Error) => void;
   readonly intercept?: Interceptor;

@@ -21,6 +21,7 @@ export function ownerOfError(error: unknown): StatusTracker | undefined {
 export class StatusTracker {
   /** The path of the module, until the module has been loaded. */
   name: string;
+  version: string | undefined;
   state: PluginState = "starting";
   isRequired = false;
   readonly source: string;
@@ -78,8 +79,16 @@ export class StatusTracker {
   }
 
   current(): PluginStatus {
-    const { name, source, state, isRequired } = this;
-    return { name, source, state, isRequired, errorCount: this.#errorCount, lastError: this.#lastError };
+    const { name, version, source, state, isRequired } = this;
+    return {
+      name,
+      ...(version !== undefined && { version }),
+      source,
+      state,
+      isRequired,
+      errorCount: this.#errorCount,
+      lastError: this.#lastError,
+    };
   }
 }
 

@@ -140,6 +140,7 @@ export class ChecksDriver {
       const fields = { check: definition.id, runs: plan.kind, ignored };
       this.#options.logger.log("warn", "check has several targets, and only one runs; define a check for each", fields);
     }
+    this.#reportRemoval(definition.id);
     this.#definitions.set(definition.id, definition);
     if (plan.kind === "alias") this.#followIfRemote(definition);
     this.#feed({ kind, plan });
@@ -214,10 +215,16 @@ export class ChecksDriver {
   /** Cancels the current run and drops its result. Does nothing if there is no such check. */
   remove(id: string): void {
     this.#cancel(id);
+    this.#reportRemoval(id);
     this.#definitions.delete(id);
     this.#sessionChecks = undefined;
     this.#feed({ kind: "remove", id });
     this.#keep(id);
+  }
+
+  #reportRemoval(id: string): void {
+    const definition = this.#definitions.get(id);
+    if (definition !== undefined) this.#options.pluginTypes.onRemoved(definition);
   }
 
   /** Reports the result before it returns. Returns false if the check is not a TTL check. */

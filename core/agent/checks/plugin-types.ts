@@ -37,6 +37,12 @@ export class PluginCheckTypes {
     return "run" in found ? found.run(check, limits) : { status: "critical", output: found.message, certain: true };
   }
 
+  onRemoved(check: CheckDefinition): void {
+    if (!check.type) return;
+    const type = this.#options.types().find(({ name }) => name === check.type);
+    type?.onRemoved?.(check);
+  }
+
   /** Throws `not-supported` if the check needs a built-in plugin that this agent lacks. */
   requireBuiltIn(check: CheckDefinition): void {
     const kind = checkKind(check);

@@ -40,13 +40,13 @@ function formatPlugins(plugins: readonly Fields[]): string {
   const rows = plugins.filter((plugin) => !isBuiltIn(plugin)).map(rowOf);
   const builtInNames = plugins.filter(isBuiltIn).map((plugin) => escapeUnprintable(fieldText(plugin, "Name")));
 
-  const header = ["Name", "State", "Required", "Source", "Errors", "Last Error"];
+  const header = ["Name", "State", "Version", "Required", "Source", "Errors", "Last Error"];
   const table = rows.length === 0 ? "This agent has only built-in plugins." : formatTable([header, ...rows]);
   return `${table}\n\nBuilt in and running: ${builtInNames.join(", ")}`;
 }
 
 function rowOf(plugin: Fields): string[] {
-  const cells = ["Name", "State", "Required", "Source", "ErrorCount"].map((name) => fieldText(plugin, name));
+  const cells = ["Name", "State", "Version", "Required", "Source", "ErrorCount"].map((name) => fieldText(plugin, name) || "-");
   const error = plugin["LastError"];
   const errorText = error ? `${fieldText(error, "Time")} ${fieldText(error, "Message")}` : "-";
 

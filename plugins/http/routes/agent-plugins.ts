@@ -23,9 +23,10 @@ export function agentPluginsRoute({ agent }: ApiContext): Route {
 
 const isBuiltIn = ({ source }: PluginStatus): boolean => source === "built-in";
 
-function pluginFields({ name, source, state, isRequired, errorCount, lastError }: PluginStatus) {
+function pluginFields({ name, version = "", source, state, isRequired, errorCount, lastError }: PluginStatus) {
   return {
     Name: name,
+    Version: version,
     State: state,
     Required: isRequired,
     Source: source,

@@ -36,7 +36,7 @@ import { parseEnableParameter, readToken, refuseNamespace } from "../query.ts";
 import { checkDefinitionType, serviceDefinitionType } from "../registration/go-structs.ts";
 import { parseCheckRegistration, parseServiceRegistration } from "../registration/parse.ts";
 import { emptyReply, HttpError } from "../reply.ts";
-import { inProcessAddress } from "../route.ts";
+import { isInProcess } from "../route.ts";
 import { requirePathSuffix } from "./selection.ts";
 
 export function agentRegisterRoutes(context: ApiContext): readonly Route[] {
@@ -173,7 +173,7 @@ async function registerCheck(context: ApiContext, request: HttpRequest): Promise
 
 /** Code in the agent's own process may use every check type, like configuration files. */
 function withOrigin(check: CheckDefinition, { from }: HttpRequest): CheckDefinition {
-  return check.type && from === inProcessAddress ? { ...check, isLocal: true } : check;
+  return check.type && isInProcess(from) ? { ...check, isLocal: true } : check;
 }
 
 async function readJsonBody(request: HttpRequest): Promise<LiteralJson> {

@@ -82,6 +82,7 @@ const callers = object({
 
 const plugin = object({
   Name: [string, "The plugin's name, or the path of a module that could not be loaded."],
+  Version: [string, "The version that the plugin declares. May be empty."],
   State: [
     stringEnum("starting", "running", "failed", "stopped", "off"),
     "A plugin has failed if its import, `setup` or `start` has. After other errors it keeps running. A compiled-in plugin is off if the configuration does not name it.",

@@ -22,6 +22,7 @@ The node:
   auto_reload_config: Reloads the configuration when one of its files changes.
   plugins: The modules to load as plugins, each with a block that can have `token`, `required` and `config`, as in
     `plugins { "./seeds.mjs" {} }`. A module is a package, or a path relative to the file that names it.
+    A reload applies only a new `token`.
   reported_version: The release of Consul that this agent claims to be. Other agents, Nomad and
     Terraform read it, and expect the features of that release.
   protocol: The version of Consul's protocol that this agent advertises, 2 or 3.

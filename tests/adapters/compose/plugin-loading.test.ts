@@ -1,4 +1,5 @@
 /** Plugins in real files: where they are found, which are refused, and how they may fail. */
+
 import { chmodSync, chownSync, readdirSync, symlinkSync } from "node:fs";
 import { relative } from "node:path";
 import { loadForAgent, loadForCommand } from "../../../adapters/compose/loading/loading.ts";
@@ -29,7 +30,7 @@ function folderWith(files: Readonly<Record<string, string>>) {
       const { plugins } = await loadConfig({ ...emptySources, devMode: true, files: [at(name)] }, real.host);
       await loadForCommand(plugins, runtime);
       const modules = await loadForAgent(plugins, { runtime, takenNames: [] });
-      return modules.map(({ settings }) => settings.config);
+      return modules.map(({ blocks }) => mergePluginSettings(blocks).config);
     },
   };
 }

@@ -56,6 +56,27 @@ describe("addCheckType", () => {
       assert.throws(() => addCheckType(setUp(pass).scope, given as never), message);
     });
 
+  it("a plugin's check counts as replaced when only the port of its service changes", async () => {
+    const removals: AbortSignal[] = [];
+    const { scope, pluginTypes } = setUp((_settings, { check }) => {
+      removals.push(check.removed);
+      return pass();
+    });
+    const service = { id: "web", service: "web", address: "10.0.0.1", port: 0, tags: [] };
+    Object.assign(scope.internals, { agent: { local: { services: new Map([["web", { service }]]) } } });
+    const check = checkDefinition({ ...probe, serviceId: "web" });
+
+    for (const port of [1, 1, 2]) {
+      service.port = port;
+      await pluginTypes.run(check, { timeout: 1000, outputBytesMax: 100, cancel: new CancelSource() });
+    }
+    assert.equal(removals[0], removals[1]);
+    assert.deepEqual(
+      removals.map(({ aborted }) => aborted),
+      [true, true, false],
+    );
+  });
+
   it("a plugin's check runs at its interval with the schema's output, and its output is cut", async () => {
     const { bench } = setUp((settings) => ({ status: "warning", output: `${settings}` }), {
       settings: { parse: async () => "abcdef" },

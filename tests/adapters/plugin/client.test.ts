@@ -82,6 +82,17 @@ describe("a plugin's client", () => {
     assert.equal(await outcomeAfter(2000), "done");
   });
 
+  it("a plugin's client uses the token that a reload has put into the configuration", async () => {
+    const { api, config, outcomeAfter } = await calling("later", noKnownServersMessage);
+    await outcomeAfter(0);
+    config.plugins = [{ module: "subject", token: "new" }];
+    await outcomeAfter(50);
+    assert.deepEqual(
+      api.requests.map(({ headers }) => headers.get("X-Consul-Token")),
+      ["own", "new"],
+    );
+  });
+
   it("a running plugin's call waits about 10s for the cluster", async () => {
     const { outcomeAfter, status } = await calling("later", "No cluster leader");
     assert.deepEqual(

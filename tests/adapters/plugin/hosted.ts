@@ -33,7 +33,16 @@ export async function hosted(setup: NonNullable<Plugin["setup"]>, { settings = {
     raise: (type: WarningType, cause: string) => warnings.set(type.code, { ...type, cause }),
     clear: ({ code }: WarningType) => warnings.delete(code),
   };
-  const config = { nodeName: "n1", advertiseAddr: "10.0.0.1", datacenter: "dc1", server: true, domain: "consul.", altDomain: "" };
+  const entries = [{ module: "subject", ...settings }];
+  const config = {
+    plugins: entries,
+    nodeName: "n1",
+    advertiseAddr: "10.0.0.1",
+    datacenter: "dc1",
+    server: true,
+    domain: "consul.",
+    altDomain: "",
+  };
 
   const api = { requests: [] as Request[], respond: (_request: Request): Response | Promise<Response> => Response.json(true) };
   async function fetch(request: Request): Promise<Response> {
@@ -59,7 +68,7 @@ export async function hosted(setup: NonNullable<Plugin["setup"]>, { settings = {
     runtime,
     without,
     plugins: [subject, http],
-    entries: [{ module: "subject", ...settings }],
+    entries,
     loadModules: () => assert.fail("no module is named"),
     applyOverrides: (all) => all,
   });
@@ -81,7 +90,22 @@ export async function hosted(setup: NonNullable<Plugin["setup"]>, { settings = {
   }
   const status = () => host.statuses().at(-1)!;
   const lastError = () => status().lastError?.message ?? "";
-  return { clock, host, hooks, api, warnings, logged, context: context!, waitForStart, pass, start, stop, status, lastError };
+  return {
+    config,
+    clock,
+    host,
+    hooks,
+    api,
+    warnings,
+    logged,
+    context: context!,
+    waitForStart,
+    pass,
+    start,
+    stop,
+    status,
+    lastError,
+  };
 }
 
 export async function running(...args: Parameters<typeof hosted>) {

@@ -2,7 +2,7 @@
 import { type } from "arktype";
 import * as valibot from "valibot";
 import { z } from "zod";
-import { definePlugin, type Metric, type Plugin, parseDuration } from "../../../adapters/plugin/mod.ts";
+import { type CheckContext, definePlugin, type Metric, type Plugin, parseDuration } from "../../../adapters/plugin/mod.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { agentWith, deferred, skipDelays, statusOf, waitForStatus, whenAborted } from "../../support/plugins.ts";
@@ -220,7 +220,7 @@ describe("the background work of a plugin", () => {
   it("a task that ignores its signal is reported, and does not keep the agent from stopping", async () => {
     const agent = await agentWith(({ addTask }) => addTask(never), { overrides: skipDelays(2000) });
     await agent.stop();
-    assert.match(statusOf(agent).lastError!.message, /failed to stop a task: .*Pass the task's signal/);
+    assert.match(statusOf(agent).lastError!.message, /failed to stop a task: .*ignores its signal/);
   });
 
   it("the errors of an async listener are all counted, and logged less and less often", async () => {
@@ -313,5 +313,63 @@ describe("the snapshot target of a plugin", () => {
     await using agent = await agentWith(({ addSnapshotTarget }) => addSnapshotTarget({ scheme: "own", open }), options);
     const { lastError } = await waitForStatus(agent, ({ errorCount }) => errorCount > 0);
     assert.match(lastError!.message, /^failed in a snapshot target: the result of list\[0\] must be/);
+  });
+});
+
+describe("what an agent and a plugin know about each other", () => {
+  it("the list of plugins has the version of a plugin, also of one that is only a provider", async () => {
+    const plugins = [
+      { name: "a", version: "1.2.0" },
+      { name: "b", version: "3", discover: () => [] },
+    ];
+    await using agent = await createAgent({ listen: "none", plugins });
+    const listed = (await (await agent.fetch("/v1/agent/plugins")).json()) as { Version: string }[];
+    assert.deepEqual([listed[0]?.Version, listed[1]?.Version], ["1.2.0", "3"]);
+  });
+
+  it("the log line of a failed call names the plugin that has made it", async () => {
+    const lines: string[] = [];
+    const logger = (line: string) => void lines.push(line);
+    const setup: Plugin["setup"] = ({ consul }) => ({ start: () => consul.kv.get("a", { datacenter: "nowhere" }) });
+    await using agent = await agentWith(setup, { logger });
+    await waitForStatus(agent, ({ state }) => state === "failed");
+    assert.match(lines.join("\n"), /Request error: .* plugin=subject error="No path to datacenter"/);
+  });
+
+  it("a check's run gets its check and service, and learns when the check is replaced, removed or stopped", async () => {
+    const runs: CheckContext[] = [];
+    const agent = await agentWith(({ addCheckType }) =>
+      addCheckType({
+        name: "probe",
+        allowRemoteRegistration: true,
+        run(_settings, context) {
+          runs.push(context);
+          return { status: "passing" };
+        },
+      }),
+    );
+    const put = (path: string, body?: object) => agent.fetch(`/v1/agent/${path}`, { method: "PUT", body: JSON.stringify(body) });
+    async function register(port: number): Promise<CheckContext> {
+      const check = { CheckID: "c", Name: "alive", Type: "probe", Interval: "1s" };
+      await put("service/register", { ID: "web-1", Name: "web", Port: port, Tags: ["a"], Check: check });
+      const findRun = async () => runs.find(({ service }) => service?.port === port);
+      return (await waitFor(findRun, Boolean)) as CheckContext;
+    }
+
+    try {
+      const first = await register(1);
+      assert.deepEqual(first.service, { id: "web-1", name: "web", address: "127.0.0.1", port: 1, tags: ["a"], meta: {} });
+      assert.deepEqual([first.check.id, first.check.name, first.check.removed.aborted], ["c", "alive", false]);
+
+      const second = await register(2);
+      assert.deepEqual([first.check.removed.aborted, second.check.removed.aborted], [true, false]);
+      await put("service/deregister/web-1");
+      assert.equal(second.check.removed.aborted, true);
+
+      await register(3);
+    } finally {
+      await agent.stop();
+    }
+    assert.equal(runs.at(-1)?.check.removed.aborted, true);
   });
 });

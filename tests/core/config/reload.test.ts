@@ -15,6 +15,18 @@ describe("planReload", () => {
     assert.deepEqual([plan.applied, plan.ignored], [[], []]);
   });
 
+  it("planReload applies the tokens of plugins, but no other change to their blocks", async () => {
+    const running = await read('plugins { a { token = "1" } b { token = "2" } c {} }');
+    const tokensOf = ({ config }: { readonly config: AgentConfig }) => config.plugins.map(({ token }) => token);
+
+    const rotated = planReload(running, await read('plugins { a { token = "3" } b {} c { token = "4" } }'));
+    assert.deepEqual([tokensOf(rotated), rotated.applied, rotated.ignored], [["3", undefined, "4"], ["plugins.token"], []]);
+
+    const changed = planReload(running, await read('plugins { d { token = "5" } b { token = "6", required = true } }'));
+    assert.deepEqual([tokensOf(changed), changed.ignored], [["1", "6", undefined], ["plugins"]]);
+    assert.equal(changed.config.plugins[1]?.required, undefined);
+  });
+
   it("planReload applies services, checks, DNS settings, node_meta, log_level and a connection limit", async () => {
     const running = await read("");
     const next =
@@ -62,7 +74,7 @@ describe("planReload", () => {
     const unlike = (value: unknown) => Object.fromEntries(Object.keys(value ?? {}).map((name) => [name, Symbol()]));
     const next = Object.fromEntries(Object.entries(running).map(([field, value]) => [field, unlike(value)]));
     const isKnown = (name: string) => configKeys.some(({ key }) => key === name || key.startsWith(`${name}.`));
-    const names = planReload(running, next as unknown as AgentConfig).ignored.map(keyOfField);
+    const names = planReload(running, { ...next, plugins: [{ module: "a" }] } as unknown as AgentConfig).ignored.map(keyOfField);
     // The table of keys has neither the flag -dev nor the list of plugins.
     assert.deepEqual(
       names.filter((name) => !isKnown(name)),

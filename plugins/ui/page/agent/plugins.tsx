@@ -7,6 +7,7 @@ import { t } from "./messages.ts";
 
 interface Plugin {
   readonly Name: string;
+  readonly Version?: string;
   readonly State: "starting" | "running" | "failed" | "stopped" | "off";
   readonly Required: boolean;
   readonly Source: string;
@@ -36,13 +37,14 @@ export function Plugins() {
 }
 
 function PluginRow({ plugin }: { plugin: Plugin }) {
-  const { Name, State, Required, Source, ErrorCount, LastError } = plugin;
+  const { Name, Version, State, Required, Source, ErrorCount, LastError } = plugin;
   const isModule = Source !== "built-in" && Source !== "program";
   return (
     <li>
       <div class="plugin-summary">
         <HealthIcon health={healthOf(plugin)} />
         <span class="medium">{displayName(Name)}</span>
+        {Version && <span class="dim">{markInvisible(Version)}</span>}
         <span>{t.pluginStates[State]}</span>
         {Required && <span class="tag">{t.required}</span>}
         {Source !== Name && <span class="dim">{isModule ? markInvisible(Source) : t.pluginSources[Source]}</span>}
