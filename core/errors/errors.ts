@@ -39,17 +39,6 @@ export type ErrorCode =
   | "closed";
 
 /** The second argument of the constructor of {@link AgentError}. */
-/**
- * Refines a code where that decides about a retry.
- *
- * @unstable
- */
-export type ErrorSubcode =
-  | "not-sent" //        the call has not reached a server that could carry it out
-  | "call-deadline" //   one call has timed out, and not its connection
-  | "retry-elsewhere" // a server's `request_limits` have refused a call that another may accept
-  | "retry-later"; //    the leader's `request_limits` have refused a write
-
 export interface AgentErrorOptions {
   /**
    * A sentence that says what could not be done, why, and what the reader can do. Where clients
@@ -58,8 +47,6 @@ export interface AgentErrorOptions {
   readonly message: string;
   /** The error that led to this one. */
   readonly cause?: unknown;
-  /** @unstable */
-  readonly subcode?: ErrorSubcode | undefined;
 }
 
 /**
@@ -69,15 +56,12 @@ export interface AgentErrorOptions {
 export class AgentError extends Error {
   /** Identifies the kind of failure, such as "timeout" or "permission-denied". */
   readonly code: ErrorCode;
-  /** @unstable */
-  readonly subcode: ErrorSubcode | undefined;
 
   /** `options.message` and `options.cause` become the standard properties of the error. */
   constructor(code: ErrorCode, options: AgentErrorOptions) {
     super(options.message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = "AgentError";
     this.code = code;
-    this.subcode = options.subcode;
   }
 }
 
@@ -88,8 +72,24 @@ export function hasErrorCode(error: unknown, code: ErrorCode): boolean {
   return error instanceof AgentError && error.code === code;
 }
 
-export function hasSubcode(error: unknown, subcode: ErrorSubcode): boolean {
-  return error instanceof AgentError && error.subcode === subcode;
+/** Refines a code where that decides about a retry. */
+export type ErrorSubcode =
+  | "not-sent" //        the call has not reached a server that could carry it out
+  | "call-deadline" //   one call has timed out, and not its connection
+  | "retry-elsewhere" // a server's `request_limits` have refused a call that another may accept
+  | "retry-later"; //    the leader's `request_limits` have refused a write
+
+/** Subcodes are internal, so they are not a property of the public class. */
+const subcodes = new WeakMap<object, ErrorSubcode>();
+
+/** Gives a new error its subcode, and returns it. */
+export function withSubcode(subcode: ErrorSubcode | undefined, error: AgentError): AgentError {
+  if (subcode !== undefined) subcodes.set(error, subcode);
+  return error;
+}
+
+export function subcodeOf(error: unknown): ErrorSubcode | undefined {
+  return subcodes.get(Object(error));
 }
 
 /** A request was understood and refused. */
@@ -191,7 +191,7 @@ export const remoteOutageMessage = "Remote DC has no server currently reachable"
 
 /** The error of a call that could not be sent. `code` says why. */
 export function notSentError(code: ErrorCode, reason: string, cause?: unknown): AgentError {
-  return new AgentError(code, { message: dialPrefix + reason, cause, subcode: "not-sent" });
+  return withSubcode("not-sent", new AgentError(code, { message: dialPrefix + reason, cause }));
 }
 
 const outageCodes: readonly ErrorCode[] = ["connection-closed", "connection-refused", "no-leader", "no-servers", "timeout"];
@@ -199,7 +199,7 @@ const outageCodes: readonly ErrorCode[] = ["connection-closed", "connection-refu
 /** Whether a call has failed because no server could answer it, and not because one refused it. */
 export function isServerOutageError(error: unknown): boolean {
   if (!(error instanceof AgentError)) return false;
-  return outageCodes.includes(error.code) || error.subcode === "not-sent";
+  return outageCodes.includes(error.code) || subcodeOf(error) === "not-sent";
 }
 
 /** Consul's text for the code `leadership-lost`. */

@@ -1,5 +1,5 @@
 /** The errors of a server's `limits.request_limits`. Consul's agents recognize their texts. */
-import { AgentError, hasSubcode } from "../errors/errors.ts";
+import { AgentError, subcodeOf, withSubcode } from "../errors/errors.ts";
 import type { Millis } from "../types/ids.ts";
 import type { BackoffRange } from "./backoff.ts";
 import type { RefusalLog } from "./refusal-log.ts";
@@ -9,17 +9,17 @@ export const retryLaterMessage = "rate limit exceeded for operation that can onl
 
 export function requestLimitError(subcode: "retry-elsewhere" | "retry-later"): AgentError {
   const message = subcode === "retry-later" ? retryLaterMessage : retryElsewhereMessage;
-  return new AgentError("rate-limited", { message, subcode });
+  return withSubcode(subcode, new AgentError("rate-limited", { message }));
 }
 
 /** Whether a server has refused a request that another server may accept. */
 export function isRetryElsewhereError(error: unknown): boolean {
-  return hasSubcode(error, "retry-elsewhere");
+  return subcodeOf(error) === "retry-elsewhere";
 }
 
 /** Whether the leader has refused a write, so that no other server can help. */
 export function isRetryLaterError(error: unknown): boolean {
-  return hasSubcode(error, "retry-later");
+  return subcodeOf(error) === "retry-later";
 }
 
 /** The server logs these errors at a limited rate, so callers should not log each one again. */

@@ -7,7 +7,7 @@
  * version: servers ignore fields that they do not know.
  */
 import { encode, tryDecode } from "../codec/cbor.ts";
-import { AgentError, type ErrorCode, rejected } from "../errors/errors.ts";
+import { AgentError, type ErrorCode, rejected, subcodeOf, withSubcode } from "../errors/errors.ts";
 import type { ByteStream } from "../ports/streams.ts";
 import type { LogIndex, NodeId } from "../types/ids.ts";
 import type { Bytes } from "../values/bytes.ts";
@@ -142,17 +142,17 @@ const codes: ReadonlySet<string> = new Set<ErrorCode>([
 export function encodeFailure(error: unknown): Bytes {
   const message = error instanceof Error ? error.message : String(error);
   const code = error instanceof AgentError ? error.code : "rejected";
-  const subcode = error instanceof AgentError ? sharedSubcodeOf(error.subcode) : undefined;
+  const subcode = sharedSubcodeOf(subcodeOf(error));
   return encode(subcode === undefined ? [code, message] : [code, message, subcode]);
 }
 
 export function decodeFailure(bytes: Bytes): AgentError {
   const value = tryDecode(bytes)?.value;
   const [code, message, subcode] = Array.isArray(value) ? (value as readonly unknown[]) : [];
-  return new AgentError(typeof code === "string" && codes.has(code) ? (code as ErrorCode) : "rejected", {
+  const error = new AgentError(typeof code === "string" && codes.has(code) ? (code as ErrorCode) : "rejected", {
     message: typeof message === "string" ? message : "the other server refused without a reason",
-    subcode: sharedSubcodeOf(subcode),
   });
+  return withSubcode(sharedSubcodeOf(subcode), error);
 }
 
 /** The other subcodes describe a connection, so they are true only for the server that has it. */

@@ -5,7 +5,7 @@
 
 import { type Encodable, Malformed, type Value } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
-import { AgentError, type ErrorCode, hasErrorCode, messageOf, notSentError } from "../errors/errors.ts";
+import { AgentError, type ErrorCode, hasErrorCode, messageOf, notSentError, withSubcode } from "../errors/errors.ts";
 import { retryElsewhereMessage, retryLaterMessage } from "../limits/request-limit-errors.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
@@ -101,11 +101,7 @@ export class RpcClient {
     const stop = (error: Error) => callStream.stream.abort(error);
     const onCancel = () => stop(cancelled());
     const timer =
-      options.timeout === undefined
-        ? undefined
-        : this.#options.clock.after(options.timeout, () =>
-            stop(new AgentError("timeout", { message: "rpc error making call: i/o deadline reached", subcode: "call-deadline" })),
-          );
+      options.timeout === undefined ? undefined : this.#options.clock.after(options.timeout, () => stop(callDeadlineError()));
     options.cancel?.addEventListener("abort", onCancel);
     try {
       const { error, body } = await this.#exchange(callStream, method, args, (reader) => readBody(reader, () => timer?.cancel()));
@@ -256,6 +252,10 @@ export class RpcClient {
       throw failure;
     }
   }
+}
+
+function callDeadlineError(): AgentError {
+  return withSubcode("call-deadline", new AgentError("timeout", { message: "rpc error making call: i/o deadline reached" }));
 }
 
 /** For a server that sends nothing, because it hangs or a firewall drops the packets. */

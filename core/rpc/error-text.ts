@@ -10,6 +10,7 @@ import {
   isolationPrefix,
   noKnownServersMessage,
   remoteOutageMessage,
+  withSubcode,
 } from "../errors/errors.ts";
 import { retryElsewhereMessage, retryLaterMessage } from "../limits/request-limit-errors.ts";
 
@@ -44,5 +45,5 @@ export function errorFromText(text: string): AgentError {
   // An error can quote a key or a name, which may contain any of the known texts.
   const unquoted = text.replace(quotedText, "");
   const [, code = "rejected", subcode] = codes.find(([part]) => unquoted.includes(part)) ?? [];
-  return new AgentError(code, { message: text, subcode: text.startsWith(dialPrefix) ? "not-sent" : subcode });
+  return withSubcode(text.startsWith(dialPrefix) ? "not-sent" : subcode, new AgentError(code, { message: text }));
 }

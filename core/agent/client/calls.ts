@@ -33,6 +33,8 @@ import {
   messageOf,
   noKnownServersMessage,
   noLeader,
+  subcodeOf,
+  withSubcode,
 } from "../../errors/errors.ts";
 import { backoffDelay } from "../../limits/backoff.ts";
 import { isRetryElsewhereError, requestLimitBackoff } from "../../limits/request-limit-errors.ts";
@@ -362,7 +364,7 @@ function explain(thrown: unknown): Failure {
       kind: "lost",
       error: new AgentError("connection-closed", { message: callPrefix + messageOf(thrown), cause: thrown }),
     };
-  if (thrown.subcode === "not-sent") return { kind: "undone", error: thrown };
+  if (subcodeOf(thrown) === "not-sent") return { kind: "undone", error: thrown };
   switch (thrown.code) {
     case "cancelled":
     case "closed":
@@ -383,7 +385,7 @@ function explain(thrown: unknown): Failure {
       return { kind: "response", error: prefixed(thrown) };
     case "timeout":
       // The error is the server's answer to this call, unless the connection was given up.
-      if (thrown.subcode === "call-deadline") return { kind: "response", error: thrown };
+      if (subcodeOf(thrown) === "call-deadline") return { kind: "response", error: thrown };
       return { kind: "lost", error: prefixed(thrown) };
     default:
       return { kind: "lost", error: thrown.message.startsWith(callPrefix) ? thrown : prefixed(thrown) };
@@ -395,7 +397,7 @@ function explain(thrown: unknown): Failure {
  * one.
  */
 function prefixed(error: AgentError): AgentError {
-  return new AgentError(error.code, { message: callPrefix + error.message, cause: error, subcode: error.subcode });
+  return withSubcode(subcodeOf(error), new AgentError(error.code, { message: callPrefix + error.message, cause: error }));
 }
 
 /** People paste a secret where an ID belongs, and the errors of ACLs quote that ID. */

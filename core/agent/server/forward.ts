@@ -27,7 +27,9 @@ import {
   noLeader,
   notSentError,
   shuttingDown,
+  subcodeOf,
   tooManyHeldError,
+  withSubcode,
 } from "../../errors/errors.ts";
 import { backoffDelay } from "../../limits/backoff.ts";
 import type { RefusalLog } from "../../limits/refusal-log.ts";
@@ -298,6 +300,6 @@ export function mayTryAgain(
 
 function forwarded(error: unknown): unknown {
   return error instanceof AgentError
-    ? new AgentError(error.code, { message: forwardedErrorPrefix + error.message, cause: error, subcode: error.subcode })
+    ? withSubcode(subcodeOf(error), new AgentError(error.code, { message: forwardedErrorPrefix + error.message, cause: error }))
     : error;
 }

@@ -1,4 +1,4 @@
-import { dialPrefix, isolationPrefix, notSentError } from "../../../core/errors/errors.ts";
+import { dialPrefix, isolationPrefix, notSentError, subcodeOf } from "../../../core/errors/errors.ts";
 import { requestLimitError, retryLaterMessage } from "../../../core/limits/request-limit-errors.ts";
 import { decodeFailure, encodeFailure } from "../../../core/peers/handshake.ts";
 import { errorFromText } from "../../../core/rpc/error-text.ts";
@@ -15,13 +15,13 @@ for (const [text, code, subcode] of [
 ] as const)
   it(`a peer's error \`${text}\` gets the code ${code}`, () => {
     const error = errorFromText(text);
-    assert.deepEqual([error.code, error.subcode, error.message], [code, subcode, text]);
+    assert.deepEqual([error.code, subcodeOf(error), error.message], [code, subcode, text]);
   });
 
 it("an error between servers keeps the subcode of a request limit, but not that of a connection", () => {
   const errors = [requestLimitError("retry-later"), notSentError("timeout", "x")];
   assert.deepEqual(
-    errors.map((error) => decodeFailure(encodeFailure(error)).subcode),
+    errors.map((error) => subcodeOf(decodeFailure(encodeFailure(error)))),
     ["retry-later", undefined],
   );
 });
