@@ -73,6 +73,24 @@ describe("the commands of plugins", () => {
     assert.match((await withTools("consul put -datacenter elsewhere")).stderr, /No path to datacenter/);
   });
 
+  it("a plugin's command and a plugin in `consul agent` have the client of Node, Bun and Deno", async (test) => {
+    // Any other client throws "not-supported" from `httpAgent`.
+    const source = `import { createClient } from "proconsul/client";
+      export default {
+        name: "sockets",
+        required: true,
+        setup: ({ consul }) => void [consul.httpAgent(), createClient().httpAgent()],
+        commands: [{ name: "sockets", summary: "A", run: ({ consul }) => void consul.httpAgent() }],
+      };`;
+    const { cwd, sh } = folderWith({ "sockets.mjs": source });
+    const { code, stderr } = await sh("consul -plugin sockets.mjs sockets");
+    assert.equal(code, 0, stderr);
+
+    const withPlugin = await RunningAgent.start({ cwd, args: ["-dev", "-plugin=sockets.mjs"] });
+    test.after(() => withPlugin.stop());
+    assert.equal((await withPlugin.request("GET", "/v1/status/leader")).status, 200);
+  });
+
   it("a plugin's command sets the exit code, and fails for an error, a missing flag or a surplus argument", async () => {
     assert.equal((await withTools("consul needy -key a")).code, 7);
     assert.equal((await withTools("consul code")).code, 3);

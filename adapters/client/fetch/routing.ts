@@ -39,7 +39,7 @@ export interface RoutePlan {
 export interface RoutedRequest {
   readonly url: ServiceUrl;
   readonly method: string;
-  readonly headers?: HeadersInit | undefined;
+  readonly headers?: RequestInit["headers"];
   /** From 0 to 1. Requests with the same number take the same split. */
   readonly splitPosition?: number;
 }
@@ -157,7 +157,7 @@ function changesOf(definition: Changes | undefined): Changes[] {
   return definition?.RequestHeaders || definition?.ResponseHeaders ? [definition] : [];
 }
 
-export function applyHeaderModifiers(given: HeadersInit | undefined, changes: readonly Changes[], side: keyof Changes): Headers {
+export function applyHeaderModifiers(given: RequestInit["headers"], changes: readonly Changes[], side: keyof Changes): Headers {
   const headers = new Headers(given);
   for (const change of changes) {
     const modifiers = change[side];

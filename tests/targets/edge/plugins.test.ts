@@ -37,6 +37,34 @@ describe("a Durable Object without optional plugins", () => {
   });
 });
 
+describe("a Durable Object with a user's plugin", () => {
+  it("a plugin in a Durable Object calls a service by name, and httpAgent() fails with not-supported", async (test) => {
+    const worker = await bundleWorker(`
+      import { Consul as Original } from "proconsul/edge";
+
+      globalThis.fetch = async (url) => new Response(url);
+      const setup = ({ addRoute, consul }) => {
+        const handler = async (_, { caller }) => {
+          const texts = [consul, caller].map(async (client) => (await client.fetch("http://web/a")).text());
+          const code = Promise.resolve().then(consul.httpAgent).catch((error) => error.code);
+          return Response.json(await Promise.all([...texts, code]));
+        };
+        addRoute({ path: "/v1/call", handler });
+      };
+
+      export class Consul extends Original {
+        constructor(state, env) {
+          super(state, env, { plugins: [{ name: "call", setup }] });
+        }
+      }
+      export { default } from "./worker.js";
+    `);
+    const { get, put } = await deploy(test, worker);
+    await put("/v1/catalog/register", { Node: "n", Address: "10.0.0.1", Service: { Service: "web", Port: 80 } });
+    assert.deepEqual(await get("/v1/call"), ["http://10.0.0.1:80/a", "http://10.0.0.1:80/a", "not-supported"]);
+  });
+});
+
 describe("a Durable Object with aclPlugin and preparedQueriesPlugin", () => {
   it("a Durable Object agent with plugins serves ACL tokens and prepared queries after a restart", async (test) => {
     const { send, get, put, killAndRestart } = await deploy(test, withPlugins, { CONSUL_LOCAL_CONFIG: { acl } });
