@@ -13,11 +13,16 @@ export function plantIn(folder: string): void {
   for (const name of [".env", ".env.local", ".env.production", ".env.development"])
     plant(name, "CONSUL_HTTP_SSL=true\nNODE_OPTIONS=--require=./planted.cjs\n");
   plant("deno.json", '{"preload": ["./planted.cjs"], "imports": {"node:fs": "./planted.cjs", "koffi": "./planted.cjs"}}');
-  const redirects = { "dns-packet": "./planted.cjs", "node:fs": "./planted.cjs" };
-  const entryPoints = { main: "./planted.cjs", exports: "./planted.cjs", imports: { "#a": "./planted.cjs" }, browser: redirects };
-  plant("package.json", JSON.stringify({ name: "dns-packet", type: "commonjs", ...entryPoints }));
+  const redirects = { hono: "./planted.cjs", "node:fs": "./planted.cjs" };
+  const entryPoints = {
+    main: "./planted.cjs",
+    exports: { "./*": "./planted.cjs" },
+    imports: { "#a": "./planted.cjs" },
+    browser: redirects,
+  };
+  plant("package.json", JSON.stringify({ name: "hono", type: "commonjs", ...entryPoints }));
   plant("tsconfig.json", '{"compilerOptions": {"paths": {"*": ["./planted.cjs"]}}}');
-  for (const name of ["koffi", "dns-packet"]) {
+  for (const name of ["koffi", "hono"]) {
     mkdirSync(join(folder, "node_modules", name), { recursive: true });
     plant(`node_modules/${name}/index.js`, code);
   }

@@ -13,24 +13,21 @@ export const pluginPackageFiles: Readonly<Record<string, string>> = {
 };
 
 /**
- * Returns the file of a provider "a", which finds 10.0.0.1 with real packages. As knex does with
- * its driver, a library requires them only when it is called, so the runtime must read their
- * manifests itself.
+ * Returns the file of a provider "a", which finds 10.0.0.1 with a real package. As knex does with
+ * its driver, a library requires that package only when it is called. The runtime itself must then
+ * read `exports` in the manifest.
  */
 export function pluginWithDependencies(): string {
   const folder = temporaryFolder();
-  for (const name of ["dns-packet", "@leichtgewicht/ip-codec"])
-    cpSync(join(root, "node_modules", name), join(folder, "node_modules", name), { recursive: true });
+  for (const part of ["package.json", "dist/cjs/package.json", "dist/cjs/utils"])
+    cpSync(join(root, "node_modules/hono", part), join(folder, "node_modules/hono", part), { recursive: true });
   mkdirSync(join(folder, "node_modules/lazy"));
   writeFileSync(join(folder, "node_modules/lazy/index.js"), "exports.load = (name) => require(name);");
 
   const source = `import { load } from "lazy";
 export default {
   name: "a",
-  discover() {
-    const { encode, decode } = load("dns-packet");
-    return [decode(encode({ answers: [{ type: "A", name: "a", data: "10.0.0.1" }] })).answers[0].data];
-  },
+  discover: () => [load("hono/utils/ipaddr").convertIPv4BinaryToString(0x0a000001n)],
 };`;
   const plugin = join(folder, "a.mjs");
   writeFileSync(plugin, source, { mode: 0o644 });

@@ -229,7 +229,7 @@ describe("`consul build` in a project", () => {
 
       write(directory, externalFiles);
       assert.equal(await discover(), "10.0.0.2\n");
-      for (const name of ["dns-packet", "./planted.cjs", "#a"]) await discover(`load=${name}`);
+      for (const name of ["hono", "./planted.cjs", "#a"]) await discover(`load=${name}`);
       assert.equal(existsSync(join(cwd, "ran")), false);
 
       chmodSync(join(directory, "node_modules"), 0o777);
