@@ -174,6 +174,7 @@ export async function startAgent(given: Partial<AgentConfig> = {}, surroundings:
   const runner = new ChecksDriver({
     ...ports,
     metrics: noMetrics,
+    pluginTypes: noPluginTypes,
     localState: state,
     nodeName: "n1",
     outputMaxSize: () => 4096,

@@ -130,7 +130,7 @@ async function start(disk: SimulatedFileSystem, random: Random) {
     nodeName: "n1",
     outputMaxSize: () => 100,
   };
-  const runner = new ChecksDriver({ ...ports, onResult } as unknown as ChecksDriverOptions);
+  const runner = new ChecksDriver({ ...ports, pluginTypes: noPluginTypes, onResult } as unknown as ChecksDriverOptions);
   // Only TTL checks run here, so the checks of sidecars need no network.
   const add = runner.add.bind(runner);
   registrations.attach(Object.assign(runner, { add: (check: typeof beat) => void (check.ttl > 0 && add(check)) }));
