@@ -107,7 +107,7 @@ function server({ retain = 3, record = { cluster: ours, name: nameAt(11), at: no
     async *read(name: string) {
       yield files.get(name)!;
     },
-    async write(name: string, content: AsyncIterable<Bytes>, signal: AbortSignal) {
+    async write(name: string, content: AsyncIterable<Bytes>, { signal }: { readonly signal: AbortSignal }) {
       state.signalOfWrite = signal;
       files.set(name, await collect(content));
       await state.afterWrite(name);
