@@ -103,6 +103,7 @@ export async function preparePlugins(options: UserPluginsOptions): Promise<Prepa
     const isWanted = !options.areObjectsOptIn || blocks.length > 0 || status.isRequired;
     if (!isWanted && plugin.setup !== undefined) {
       status.state = "off";
+      runtime.logger.child("agent").log("info", "Plugin is off, because the configuration does not name it", { plugin: name });
       offPlugins.push(providersOnly(plugin, status));
       continue;
     }

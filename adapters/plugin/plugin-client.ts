@@ -4,7 +4,7 @@
  */
 
 import { isAclNotBootstrappedError, isUncheckedTokenError, isUnknownTokenError } from "../../core/acl/denial.ts";
-import { type ErrorCode, hasErrorCode } from "../../core/errors/errors.ts";
+import { type ErrorCode, hasErrorCode, subcodeOf } from "../../core/errors/errors.ts";
 import { Backoff } from "../../core/limits/backoff.ts";
 import { pause } from "../../core/ports/clock.ts";
 import { errorFromText } from "../../core/rpc/error-text.ts";
@@ -96,9 +96,11 @@ export function createPluginClient(scope: PluginScope, token: () => string, isIn
   return createInProcessClient(internals, { clientFactory: scope.clientFactory, token, from, intercept, onError });
 }
 
-function isTooEarly(error: ConsulError): boolean {
+export function isTooEarly(error: ConsulError): boolean {
   const isApiDown = hasErrorCode(error.cause, "closed");
-  const isClusterDown = noClusterCodes.includes(errorFromText(error.message).code);
+  const reported = errorFromText(error.message);
+  // The outage of a remote datacenter can last for days, and must not block `start`.
+  const isClusterDown = noClusterCodes.includes(reported.code) && subcodeOf(reported) !== "datacenter-down";
   const areAclsNotReady = isAclNotBootstrappedError(error) || (error.status === 403 && isUncheckedTokenError(error));
   return isApiDown || isClusterDown || areAclsNotReady || nodeNotRegistered.test(error.message);
 }

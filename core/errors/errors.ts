@@ -76,6 +76,7 @@ export function hasErrorCode(error: unknown, code: ErrorCode): boolean {
 export type ErrorSubcode =
   | "not-sent" //        the call has not reached a server that could carry it out
   | "call-deadline" //   one call has timed out, and not its connection
+  | "datacenter-down" // no server of the remote datacenter that was asked can be reached
   | "retry-elsewhere" // a server's `request_limits` have refused a call that another may accept
   | "retry-later"; //    the leader's `request_limits` have refused a write
 

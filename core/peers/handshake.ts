@@ -7,8 +7,10 @@
  * version: servers ignore fields that they do not know.
  */
 import { encode, tryDecode } from "../codec/cbor.ts";
-import { AgentError, type ErrorCode, rejected, subcodeOf, withSubcode } from "../errors/errors.ts";
+import { AgentError, type ErrorCode, type ErrorSubcode, rejected, subcodeOf, withSubcode } from "../errors/errors.ts";
+import { isRequestLimitError } from "../limits/request-limit-errors.ts";
 import type { ByteStream } from "../ports/streams.ts";
+import { errorFromText } from "../rpc/error-text.ts";
 import type { LogIndex, NodeId } from "../types/ids.ts";
 import type { Bytes } from "../values/bytes.ts";
 import { asNonNegativeInteger } from "../values/ids.ts";
@@ -142,20 +144,20 @@ const codes: ReadonlySet<string> = new Set<ErrorCode>([
 export function encodeFailure(error: unknown): Bytes {
   const message = error instanceof Error ? error.message : String(error);
   const code = error instanceof AgentError ? error.code : "rejected";
-  const subcode = sharedSubcodeOf(subcodeOf(error));
-  return encode(subcode === undefined ? [code, message] : [code, message, subcode]);
+  return encode([code, message]);
 }
 
 export function decodeFailure(bytes: Bytes): AgentError {
   const value = tryDecode(bytes)?.value;
-  const [code, message, subcode] = Array.isArray(value) ? (value as readonly unknown[]) : [];
+  const [code, message] = Array.isArray(value) ? (value as readonly unknown[]) : [];
   const error = new AgentError(typeof code === "string" && codes.has(code) ? (code as ErrorCode) : "rejected", {
     message: typeof message === "string" ? message : "the other server refused without a reason",
   });
-  return withSubcode(sharedSubcodeOf(subcode), error);
+  // Servers of all releases send the kind of a request limit only as Consul's text.
+  return error.code === "rate-limited" ? withSubcode(requestLimitOf(error.message), error) : error;
 }
 
-/** The other subcodes describe a connection, so they are true only for the server that has it. */
-function sharedSubcodeOf(subcode: unknown): "retry-elsewhere" | "retry-later" | undefined {
-  return subcode === "retry-elsewhere" || subcode === "retry-later" ? subcode : undefined;
+function requestLimitOf(message: string): ErrorSubcode | undefined {
+  const reported = errorFromText(message);
+  return isRequestLimitError(reported) ? subcodeOf(reported) : undefined;
 }

@@ -34,16 +34,17 @@ const codes: readonly (readonly [text: string, code: ErrorCode, subcode?: ErrorS
   ["No join code has this ID", "not-found"],
   ["rpc: can't find", "unknown-method"],
   [noKnownServersMessage, "no-servers"],
-  [remoteOutageMessage, "unreachable"],
+  [remoteOutageMessage, "unreachable", "datacenter-down"],
   [dialPrefix, "unreachable"],
 ];
 
-const quotedText = /"(?:[^"\\]|\\.)*"/g;
+/** It also matches without the closing quote, because failing there would take quadratic time. */
+const quotedText = /"(?:[^"\\]|\\.)*("?)/gs;
 
 /** Each agent that passes an error on adds a prefix, so a known text may be anywhere in `text`. */
 export function errorFromText(text: string): AgentError {
   // An error can quote a key or a name, which may contain any of the known texts.
-  const unquoted = text.replace(quotedText, "");
+  const unquoted = text.replace(quotedText, (quoted, closingQuote) => (closingQuote === "" ? quoted : ""));
   const [, code = "rejected", subcode] = codes.find(([part]) => unquoted.includes(part)) ?? [];
   return withSubcode(text.startsWith(dialPrefix) ? "not-sent" : subcode, new AgentError(code, { message: text }));
 }

@@ -43,6 +43,11 @@ export class LineBatch {
   }
 }
 
+/** Statsd rejects a line whose value is not a number. */
+export function isSendable(value: number): boolean {
+  return Number.isFinite(value);
+}
+
 type Kind = Parameters<MetricListener>[0];
 
 /**

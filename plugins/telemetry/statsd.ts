@@ -15,7 +15,7 @@ import {
   parseSocketIp,
   type Timer,
 } from "../../core/plugin/mod.ts";
-import { dogStatsdLine, LineBatch, statsdLine } from "./lines.ts";
+import { dogStatsdLine, isSendable, LineBatch, statsdLine } from "./lines.ts";
 
 /** A name is looked up again after this time, because metrics servers move. */
 const lookupInterval: Millis = 60_000;
@@ -107,7 +107,7 @@ export class StatsdSink {
   }
 
   readonly tap: MetricListener = (kind, name, labels, value) => {
-    if (this.#socket === undefined || this.#stopped) return;
+    if (this.#socket === undefined || this.#stopped || !isSendable(value)) return;
     const { tags, hostname } = this.#options;
     const line =
       tags === undefined

@@ -17,7 +17,7 @@ import {
   type Streams,
   withTimeout,
 } from "../../core/plugin/mod.ts";
-import { LineBatch, statsdLine } from "./lines.ts";
+import { isSendable, LineBatch, statsdLine } from "./lines.ts";
 
 const connectTimeout: Millis = 10_000;
 const reconnectInterval: Millis = 5000;
@@ -58,7 +58,8 @@ export class StatsiteSink {
   }
 
   readonly tap: MetricListener = (kind, name, labels, value) => {
-    if (this.#stream !== undefined && !this.#stopping.aborted) this.#batch.add(statsdLine(kind, name, labels, value));
+    if (this.#stream === undefined || this.#stopping.aborted || !isSendable(value)) return;
+    this.#batch.add(statsdLine(kind, name, labels, value));
   };
 
   async #stayConnected(): Promise<void> {

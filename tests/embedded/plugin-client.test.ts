@@ -1,6 +1,9 @@
 /** The client of a plugin and of an embedded agent, and leader tasks, in clusters. */
 
+import { ConsulError } from "../../adapters/client/errors.ts";
 import type { Client, Plugin } from "../../adapters/plugin/mod.ts";
+import { isTooEarly } from "../../adapters/plugin/plugin-client.ts";
+import { noKnownServersMessage, remoteOutageMessage } from "../../core/errors/errors.ts";
 import { aclConfig, hcl, managementSecret, tokenWith } from "../support/acl.ts";
 import type { AgentHandle } from "../support/embedded.ts";
 import { createAgent, createCluster } from "../support/embedded.ts";
@@ -62,6 +65,13 @@ describe("the client of a plugin", () => {
     });
     const { lastError } = await waitForStatus(agent, ({ errorCount }) => errorCount > 0);
     assert.match(lastError!.message, /^failed to start: .*Permission denied.*"No cluster leader"/);
+  });
+
+  it("a plugin's client waits for its own servers, but not for a remote datacenter that is down", () => {
+    const errors = [noKnownServersMessage, remoteOutageMessage].map(
+      (text) => new ConsulError("unavailable", text, { status: 500 }),
+    );
+    assert.deepEqual(errors.map(isTooEarly), [true, false]);
   });
 
   it("a plugin's start waits until its token has been created, and says so", async () => {

@@ -4,9 +4,9 @@
  * The build cannot include a package of `-external`, or a module whose name is computed at run
  * time. Bun would look for both in the working directory, where anybody may have put them.
  */
-import { existsSync } from "node:fs";
+import { existsSync, realpathSync } from "node:fs";
 import { isBuiltin } from "node:module";
-import { dirname, isAbsolute, join } from "node:path";
+import { dirname, isAbsolute, join, sep } from "node:path";
 import { messageOf } from "../../../core/errors/errors.ts";
 import { packageNameOf } from "../loading/package-name.ts";
 import { trustedPath } from "../loading/trust.ts";
@@ -28,7 +28,8 @@ declare const Bun: {
 
 /** Bun's virtual directory for the files inside an executable. */
 const embeddedFile = /^(?:\/\$bunfs\/|B:[\\/]~BUN[\\/])/i;
-const hasScheme = /^[a-z]+:/i;
+/** Bun treats an unknown name with any other scheme, such as "node:sea", as that of a package. */
+const urlOfCode = /^(?:file:\/\/|data:|blob:)/;
 
 let installed: Promise<void> | undefined;
 
@@ -39,21 +40,37 @@ export function confineImports(): Promise<void> {
 }
 
 async function installResolver(directory: string): Promise<void> {
+  const resolver = await createResolver(directory, (specifier) => Bun.resolveSync(specifier, directory));
+  Bun.plugin({ name: "externals", setup: (build) => build.onResolve({ filter: /./ }, resolver) });
+}
+
+/** `findPackage` returns the real path of the file that a specifier names in `directory`. */
+export async function createResolver(directory: string, findPackage: (specifier: string) => string): Promise<Resolver> {
   const packages = join(directory, "node_modules");
   // `require` cannot wait, so this is checked in advance.
   const refusal = await trustedPath(packages).then(() => undefined, messageOf);
 
-  const resolver: Resolver = ({ path, importer }) => {
-    const isOfRuntime = path === "bun" || isBuiltin(path) || hasScheme.test(path);
+  return ({ path, importer }) => {
+    const isOfRuntime = isBuiltin(path) || urlOfCode.test(path);
     if (!embeddedFile.test(importer) || isOfRuntime || isAbsolute(path)) return undefined;
-    if (path.startsWith(".")) return { path: join(dirname(importer), path) };
+
+    if (path.startsWith(".")) {
+      const file = join(dirname(importer), path);
+      if (!embeddedFile.test(file)) throw notFound(path, "Use an absolute path");
+      return { path: file };
+    }
 
     // Without this test, Bun would go on to the parent directories.
-    if (!existsSync(join(packages, packageNameOf(path)))) throw notFound(path, `Install it in ${packages}`);
+    const packageRoot = join(packages, packageNameOf(path));
+    if (!existsSync(packageRoot)) throw notFound(path, `Install it in ${packages}`);
     if (refusal !== undefined) throw notFound(path, `The directory ${packages} is ${refusal}`);
-    return { path: Bun.resolveSync(path, directory) };
+
+    // A package.json next to the executable can claim the name, and anybody can create one in /tmp.
+    const file = findPackage(path);
+    if (!file.startsWith(realpathSync.native(packageRoot) + sep))
+      throw notFound(path, `The file ${file} is outside ${packageRoot}`);
+    return { path: file };
   };
-  Bun.plugin({ name: "externals", setup: (build) => build.onResolve({ filter: /./ }, resolver) });
 }
 
 /** Libraries recognize a missing optional dependency by this code. */

@@ -82,7 +82,10 @@ class MemoryMetrics implements MetricsReader {
   }
 
   configure(settings: MetricsSettings): void {
-    this.#names = new MetricNamingAndFilter(settings);
+    const names = new MetricNamingAndFilter(settings);
+    for (const cell of this.#gauges.values()) if (!names.keeps(names.fullGauge(cell.name))) this.#end(cell, Number.NaN);
+
+    this.#names = names;
     this.#tap = settings.tap;
     this.#showsPrometheus = settings.prometheusRetention > 0;
     for (const table of [this.#counters, this.#samples])
@@ -126,10 +129,14 @@ class MemoryMetrics implements MetricsReader {
       remove: (finalValue = Number.NaN) => {
         if (cell.attached) this.#gauges.delete(cell.key);
         cell.attached = false;
-        if (cell.kept && cell.isSet) this.#tap?.("ended", this.#names.fullGauge(name), labels, finalValue);
-        cell.isSet = false;
+        this.#end(cell, finalValue);
       },
     };
+  }
+
+  #end(cell: GaugeCell, finalValue: number): void {
+    if (cell.kept && cell.isSet) this.#tap?.("ended", this.#names.fullGauge(cell.name), cell.labels, finalValue);
+    cell.isSet = false;
   }
 
   snapshot(): Snapshot {

@@ -127,8 +127,8 @@ export class ClusterHealthMonitor {
   #stage = 0;
   #timer: Timer | undefined;
   #pendingHealth: Promise<ClusterHealth> | undefined;
-  readonly #healthyGauge: { set(value: number): void };
-  readonly #toleranceGauge: { set(value: number): void };
+  readonly #healthyGauge: ReturnType<Metrics["gauge"]>;
+  readonly #toleranceGauge: ReturnType<Metrics["gauge"]>;
 
   constructor(options: ClusterHealthMonitorOptions) {
     this.#options = options;
@@ -150,6 +150,9 @@ export class ClusterHealthMonitor {
     this.#stage++;
     this.#timer?.cancel();
     this.#current = { healthy: false, failureTolerance: 0, servers: undefined };
+    // The last values of a former leader would keep an alert firing, or hide one.
+    this.#healthyGauge.remove?.();
+    this.#toleranceGauge.remove?.();
   }
 
   /**

@@ -10,6 +10,7 @@
  */
 import type { BusiestCallers, FinishedRequest, RequestsApi } from "../../api/requests.ts";
 import { formatDuration } from "../../go/duration.ts";
+import { unmapIpv4 } from "../../limits/client-network.ts";
 import { RateLimit } from "../../limits/rate-limit.ts";
 import type { AuditListener } from "../../plugin/plugin.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
@@ -148,7 +149,7 @@ export class RequestMonitor implements RequestsApi {
     logger.log("warn", "Slow request", {
       operation: oneLine(path === undefined ? operation : `${operation} ${path}`, textLengthMax),
       duration: formatDuration(Math.round(duration)),
-      from: from?.host ? formatAddress(from) : transportOf(from),
+      from: from?.host ? formatAddress({ ...from, host: ipOf(from) }) : transportOf(from),
       ...(nodes.length > 0 && { node: nodes.join(",") }),
       ...(token !== undefined && { accessor_id: token.accessorId }),
       ...(errorCode !== undefined && { error: errorCode }),
@@ -168,7 +169,7 @@ export class RequestMonitor implements RequestsApi {
       duration,
       protocol,
       transport: transportOf(from),
-      remoteAddress: from?.host ?? "",
+      remoteAddress: ipOf(from),
       remotePort: from?.port ?? 0,
       remoteNodes,
       userAgent: userAgent && cut(userAgent),
@@ -199,8 +200,12 @@ function transportOf(from: Address | undefined): AuditEvent["transport"] {
   return from.host === "" ? "unix-socket" : "tcp";
 }
 
+function ipOf(from: Address | undefined): string {
+  return unmapIpv4(from?.host ?? "");
+}
+
 function sourceOf(from: Address | undefined): string {
-  return from?.host || transportOf(from);
+  return ipOf(from) || transportOf(from);
 }
 
 /** The handler's own code is more precise than one that follows from an HTTP status. */

@@ -22,7 +22,7 @@ import type { Encodable } from "../../codec/msgpack.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { decodeKeyringResponses, encodeKeyringRequest } from "../../endpoints/keyring.ts";
 import { decodeQueryOptions } from "../../endpoints/wire/query-options.ts";
-import { AgentError, noPathToDatacenter, remoteOutageMessage } from "../../errors/errors.ts";
+import { AgentError, noPathToDatacenter, remoteOutageMessage, withSubcode } from "../../errors/errors.ts";
 import { singleTurnBytesMax } from "../../limits/work-limits.ts";
 import type { Compression } from "../../ports/compression.ts";
 import type { Clock, Logger, Random } from "../../ports/mod.ts";
@@ -288,5 +288,5 @@ function secondsBetween(from: Coordinate | undefined, to: Coordinate | undefined
 }
 
 function unreachable(): AgentError {
-  return new AgentError("unreachable", { message: remoteOutageMessage });
+  return withSubcode("datacenter-down", new AgentError("unreachable", { message: remoteOutageMessage }));
 }

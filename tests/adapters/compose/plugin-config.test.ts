@@ -6,6 +6,7 @@ import { createRuntime } from "../../../adapters/node/runtime.ts";
 import type { Plugin } from "../../../adapters/plugin/mod.ts";
 import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import type { AnyPlugin } from "../../../core/plugin/host.ts";
+import type { Logger } from "../../../core/ports/mod.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { pluginFiles } from "../../support/plugin-files.ts";
 
@@ -79,8 +80,14 @@ describe("the plugins that a configuration needs", () => {
       config: { parse: () => assert.fail("parsed") },
       providers: [{ name: "p", discover: () => [] }],
     };
+    const lines: string[] = [];
+    const logger: Logger = {
+      log: (_, message, fields) => void lines.push(`${message}: ${fields?.["plugin"]}`),
+      enabled: () => true,
+      child: () => logger,
+    };
     const { plugins } = await preparePlugins({
-      runtime,
+      runtime: { ...runtime, logger },
       areObjectsOptIn: true,
       plugins: [off, plugin("named"), { ...plugin("required"), required: true }, { name: "without setup" }],
       entries: [{ module: "named" }],
@@ -89,6 +96,7 @@ describe("the plugins that a configuration needs", () => {
     });
     const states = plugins.map((each) => `${each.status?.().name}: ${each.status?.().state}`);
     assert.deepEqual(states, ["named: starting", "required: starting", "without setup: starting", "off: off"]);
+    assert.deepEqual(lines, ["Plugin is off, because the configuration does not name it: off"]);
 
     const providers: string[] = [];
     await plugins.at(-1)?.setup({ extend: (_: unknown, { name }: { name: string }) => providers.push(name) } as never);

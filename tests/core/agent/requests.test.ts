@@ -148,6 +148,19 @@ describe("audit events", () => {
     assert.deepEqual([monitor.beginWrite("secret-a"), monitor.needsReport(1, true), lookups()], [undefined, false, 0]);
   });
 
+  it("an IPv4 caller of a listener on :: is audited and counted under its IPv4 address", async () => {
+    const { clock, monitor, report } = setUp();
+    const events: AuditEvent[] = [];
+    monitor.auditTo([async (event) => void events.push(event)]);
+    const mapped = { ...from, host: `::ffff:${from.host}` };
+    monitor.count(mapped, "secret-a", "KVS.Apply", clock.monotonic());
+    report({ from: mapped, errorCode: "permission-denied" });
+    await monitor.flushAudit();
+
+    assert.deepEqual([events[0]?.remoteAddress, events[0]?.remoteNodes], [from.host, ["web-1"]]);
+    assert.deepEqual((await monitor.busiestCallers()).sources, [{ address: from.host, nodes: ["web-1"], requests: 1 }]);
+  });
+
   it("an audit event has at most 256 targets, each with a name of at most 1,024 characters", async () => {
     const { monitor, report } = setUp();
     const events: AuditEvent[] = [];

@@ -1,4 +1,5 @@
-import { dialPrefix, isolationPrefix, notSentError, subcodeOf } from "../../../core/errors/errors.ts";
+import { encode } from "../../../core/codec/cbor.ts";
+import { dialPrefix, isolationPrefix, notSentError, remoteOutageMessage, subcodeOf } from "../../../core/errors/errors.ts";
 import { requestLimitError, retryLaterMessage } from "../../../core/limits/request-limit-errors.ts";
 import { decodeFailure, encodeFailure } from "../../../core/peers/handshake.ts";
 import { errorFromText } from "../../../core/rpc/error-text.ts";
@@ -12,6 +13,8 @@ for (const [text, code, subcode] of [
   [`rpc error making call: ${retryLaterMessage}`, "rate-limited", "retry-later"],
   ['Permission denied: it lacks key:write on "No cluster leader"', "permission-denied", undefined],
   [`Invalid key "a \\" ${dialPrefix}"`, "rejected", undefined],
+  ['No such node a"b: No cluster leader', "no-leader", undefined],
+  [`rpc error making call: ${remoteOutageMessage}`, "unreachable", "datacenter-down"],
 ] as const)
   it(`a peer's error \`${text}\` gets the code ${code}`, () => {
     const error = errorFromText(text);
@@ -24,4 +27,14 @@ it("an error between servers keeps the subcode of a request limit, but not that 
     errors.map((error) => subcodeOf(decodeFailure(encodeFailure(error)))),
     ["retry-later", undefined],
   );
+});
+
+it("a request limit is recognized in the error of a server of 1.0.0-rc.3", () => {
+  assert.equal(subcodeOf(decodeFailure(encode(["rate-limited", retryLaterMessage]))), "retry-later");
+  assert.equal(subcodeOf(decodeFailure(encode(["rejected", retryLaterMessage]))), undefined);
+});
+
+// Quadratic time would exceed the time limit of the test.
+it("a peer's error with 250,000 unclosed quotes gets its code", () => {
+  assert.equal(errorFromText(`Unknown service '${'\\"'.repeat(250_000)}'`).code, "rejected");
 });

@@ -30,13 +30,13 @@ function sink(bind?: Datagrams["bind"]) {
 }
 
 describe("a statsd sink", () => {
-  it("StatsdSink sets a gauge that has ended to its final value", async () => {
+  it("StatsdSink sets a gauge that has ended to its final value, unless that is NaN", async () => {
     const { clock, packets, statsd } = sink();
     await statsd.start();
     statsd.tap("ended", "down", { service: "web" }, 0);
     statsd.tap("ended", "expiry", {}, Number.NaN);
     clock.advance(100);
-    assert.deepEqual(packets, ["down.web:0.000000|g\nexpiry:NaN|g\n"]);
+    assert.deepEqual(packets, ["down.web:0.000000|g\n"]);
   });
 
   it("StatsdSink sends one line per metric, batched for 100ms", async () => {

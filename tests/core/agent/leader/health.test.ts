@@ -154,12 +154,14 @@ describe("computeClusterHealth", () => {
   });
 });
 
-function watchOver(raftStats: (id: string) => Promise<RaftStats>): {
+function watchOver(
+  raftStats: (id: string) => Promise<RaftStats>,
+  { metrics, values } = recordedMetrics(),
+): {
   readonly clock: VirtualClock;
   readonly watch: ClusterHealthMonitor;
   readonly values: Record<string, number[]>;
 } {
-  const { metrics, values } = recordedMetrics();
   const clock = new VirtualClock();
   const { servers, members, lastIndex, lastTerm } = view();
   const watch = new ClusterHealthMonitor({
@@ -213,6 +215,15 @@ describe("ClusterHealthMonitor", () => {
     assert.deepEqual(values, { "autopilot.healthy": [1, 1, 0], "autopilot.failure_tolerance": [1, 1, 0] });
     watch.stop();
     assert.deepEqual([watch.current, clock.pending], [unknown, 0]);
+  });
+
+  it("ClusterHealthMonitor ends its gauges when this server is no longer the leader", () => {
+    const ended: string[] = [];
+    const gauge = (name: string) => ({ set() {}, remove: () => void ended.push(name) });
+    const recorded = recordedMetrics();
+    const { watch } = watchOver(async () => well, { ...recorded, metrics: { ...recorded.metrics, gauge } });
+    watch.stop();
+    assert.deepEqual(ended, ["autopilot.healthy", "autopilot.failure_tolerance"]);
   });
 
   it("ClusterHealthMonitor starts its polls 2s apart, although the servers respond slowly", async () => {
