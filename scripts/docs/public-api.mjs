@@ -34,25 +34,48 @@ const exportsOf = ({ groups }) => groups.flatMap((group) => group.exports);
 
 /** Throws if the interface breaks one of its rules. */
 export function publicApiList() {
-  const entries = stableEntries();
-  const exported = new Set(entries.flatMap(exportsOf));
-  const reachable = reachableFrom(exported);
-
-  const errors = [
-    ...entries.flatMap(sizeErrors),
-    ...reachable.flatMap((declaration) => declarationErrors(declaration, exported)),
-    ...unknownInternalTypes(),
-  ];
+  const entries = stableEntries(readEntries());
+  const errors = [...ruleErrors(entries), ...unknownInternalTypes(), ...missedViolations()];
   if (errors.length > 0) throw new Error(errors.join("\n"));
 
+  const exported = new Set(entries.flatMap(exportsOf));
+  const reachable = reachableFrom(exported);
   const totals = `// ${entries.length} stable entry points export ${exported.size} declarations, and reach ${reachable.length}.\n`;
   const parts = [`${header}\n`, totals, ...entries.map(formatExports), formatSignatures(reachable)];
   return new Map([[listFile, parts.join("\n")]]);
 }
 
+function ruleErrors(entries) {
+  const exported = new Set(entries.flatMap(exportsOf));
+  const reachable = reachableFrom(exported);
+  return [...entries.flatMap(sizeErrors), ...reachable.flatMap((declaration) => declarationErrors(declaration, exported))];
+}
+
+/** Plants a violation of each rule in the real entry points. A rule that misses it is broken. */
+function missedViolations() {
+  const entries = readEntries();
+  const plant = (fields) => ({ name: "Planted", file: "planted.ts", uses: () => [], unstableMembers: () => [], ...fields });
+  const plantTooMany = (limit) => Array.from({ length: limit + 1 }, () => plant());
+
+  const limits = [...foundations, ["proconsul", reachableMax]];
+  const violations = [
+    ...limits.map(([name, limit]) => [name, plant({ uses: () => plantTooMany(limit) }), `reachable from ${name};`]),
+    ["proconsul", plant({ name: "Runtime" }), "Runtime is internal"],
+    ["proconsul", plant({ uses: () => [plant({ name: "Hidden" })] }), "Hidden is part of a stable signature"],
+    ["proconsul", plant({ unstableMembers: () => ["member"] }), "Planted.member is @unstable"],
+  ];
+
+  return violations.flatMap(([entryName, declaration, expected]) => {
+    const withPlanted = (entry) => ({ ...entry, groups: [...entry.groups, { exports: [declaration] }] });
+    const planted = entries.map((entry) => (entry.name === entryName ? withPlanted(entry) : entry));
+    const isFound = ruleErrors(stableEntries(planted)).some((error) => error.includes(expected));
+    return isFound ? [] : [`The rules of the API miss a planted violation: "${expected}"`];
+  });
+}
+
 /** Returns the entry points, each with its `own` declarations and their limit, `ownMax`. */
-function stableEntries() {
-  const entries = readEntries().filter(({ name }) => name !== unstableEntry);
+function stableEntries(allEntries) {
+  const entries = allEntries.filter(({ name }) => name !== unstableEntry);
   const counted = new Set();
   const withOwn = (entry, ownMax) => {
     const own = reachableFrom(exportsOf(entry)).filter((declaration) => !counted.has(declaration));
