@@ -83,7 +83,10 @@ export interface DirectRequest {
   readonly method: string;
   /** Path and query exactly as sent. */
   readonly target: string;
-  /** The scheme and host, such as "https://example.com:8501". The client has chosen the host. */
+  /**
+   * The scheme and host, such as "https://example.com:8501". The client has chosen the host. A
+   * missing or invalid one becomes "localhost", so that a path can safely be appended.
+   */
   origin(): string;
   /** `name` must be in lower case. */
   header(name: string): string | undefined;

@@ -191,15 +191,7 @@ export function toWebRequest(request: DirectRequest, path: string, read: () => P
   const headers = [...request.headers()].filter(([name]) => name !== "accept-encoding");
   const body = method === "GET" || method === "HEAD" ? null : lazyStream(read);
   const init = { method, headers, body, duplex: "half", signal };
-  return new Request(validOriginOf(request) + escapePath(path) + query, init);
-}
-
-/** The header `Host` may be missing, or contain text that would change the URL's path. */
-function validOriginOf(request: DirectRequest): string {
-  const origin = request.origin();
-  const isValid = /^https?:\/\/[\w.:[\]-]+$/.test(origin) && URL.canParse(origin);
-  if (isValid) return origin;
-  return origin.startsWith("https:") ? "https://localhost" : "http://localhost";
+  return new Request(request.origin() + escapePath(path) + query, init);
 }
 
 function lazyStream(read: () => Promise<Bytes>): ReadableStream<Uint8Array> {

@@ -1,21 +1,33 @@
+import { callFetchHandler } from "../../../adapters/node-api/http/connection/fetch.ts";
+import { IncomingRequest } from "../../../adapters/node-api/http/connection/request.ts";
 import { FetchRequest } from "../../../plugins/http/fetch-request.ts";
 import { toWebRequest } from "../../../plugins/http/hono.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { directRequest } from "./support.ts";
 
 const noBody = async () => new Uint8Array(0);
 const { signal } = new AbortController();
 
-describe("the URL that a plugin's route sees", () => {
-  for (const [origin, url] of [
-    ["https://example.com:8501", "https://example.com:8501/v1/a?b"],
-    ["http://[::1]:8500", "http://[::1]:8500/v1/a?b"],
-    ["https://example.com/other#", "https://localhost/v1/a?b"],
-    ["http://user@example.com", "http://localhost/v1/a?b"],
+function incomingRequest(host: string, isSecure: boolean): IncomingRequest {
+  const head = { method: "GET", target: "/v1/a?b", lines: `Host: ${host}\r\n` };
+  return new IncomingRequest(head as never, { isSecure } as never, new Uint8Array(0));
+}
+
+describe("the URL that a handler sees", () => {
+  for (const [host, url] of [
+    ["example.com:8501", "https://example.com:8501/v1/a?b"],
+    ["[::1]:8500", "http://[::1]:8500/v1/a?b"],
+    ["example.com/other#", "https://localhost/v1/a?b"],
+    ["user@example.com", "http://localhost/v1/a?b"],
+    ["example.com:99999", "http://localhost/v1/a?b"],
+    ["", "http://localhost/v1/a?b"],
   ] as const)
-    it(`a plugin sees the URL ${url} in a request for the origin ${origin}`, () => {
-      const request = { ...directRequest({ target: "/v1/a?b" }), origin: () => origin };
+    it(`a plugin's route and the handler of serve see the URL ${url} for the Host "${host}"`, async () => {
+      const request = incomingRequest(host, url.startsWith("https:"));
       assert.equal(toWebRequest(request, "/v1/a", noBody, signal).url, url);
+
+      const fetch = async (received: Request) => new Response(null, { headers: { location: received.url } });
+      const { headers } = await callFetchHandler({ fetch, limits: {} } as never, request);
+      assert.deepEqual(headers, ["Location", url]);
     });
 
   it("a plugin sees the original URL of a request that arrives through fetch", () => {

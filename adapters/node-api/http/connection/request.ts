@@ -10,6 +10,8 @@ import { headerIn, type RequestHead, trimmedSlice } from "./head.ts";
 
 /** The most extra bytes that a body may retain in memory. That is enough for a typical head. */
 const keptAlongMax = 1024;
+/** Other characters in the header Host, such as "/" or "#", would change the path of a URL. */
+const hostPattern = /^[\w.:[\]-]+$/;
 /** Shared, because thousands of clients may leave at once, and a stack trace takes time. */
 export const clientGoneError = new AgentError("connection-closed", { message: "The client disconnected" });
 
@@ -51,7 +53,10 @@ export class IncomingRequest implements DirectRequest {
   }
 
   origin(): string {
-    return `${this.#isSecure ? "https" : "http"}://${this.header("host") || "localhost"}`;
+    const scheme = this.#isSecure ? "https" : "http";
+    const host = this.header("host") ?? "";
+    const isValid = hostPattern.test(host) && URL.canParse(`${scheme}://${host}`);
+    return `${scheme}://${isValid ? host : "localhost"}`;
   }
 
   header(name: string): string | undefined {
