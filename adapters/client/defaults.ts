@@ -28,11 +28,13 @@ function applyDefaults(path: string, request: ApiRequest, { datacenter, consiste
 
   const parametersInPath = new URLSearchParams(search);
   const isGiven = (name: string): boolean => parametersInPath.has(name) || (request.query?.[name] ?? false) !== false;
+  // Consul takes an empty `dc` as none, whereas an empty `stale` counts.
+  const hasValue = (name: string): boolean => Boolean(parametersInPath.get(name) || request.query?.[name]);
 
   // Consul applies the consistency to a transaction only if all its operations are reads.
   const mayRead = (request.method ?? "GET") === "GET" || pathname === "/v1/txn";
   return {
-    ...(datacenter && !datacenterParameters.some(isGiven) && { datacenter }),
+    ...(datacenter && !datacenterParameters.some(hasValue) && { datacenter }),
     ...(consistency && mayRead && !consistencyParameters.some(isGiven) && { consistency }),
     ...request,
   };

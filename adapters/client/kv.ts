@@ -22,7 +22,7 @@ const updateAttemptsMax = 16;
 
 /** The options that `kv.put` and `kv.delete` share. */
 export interface WriteOptions extends CallOptions {
-  /** Writes only if the entry still has this `index`. 0 stands for a key that does not exist. */
+  /** Writes only if the entry still has this `index`. For `put`, 0 stands for a missing key. */
   readonly cas?: number;
 }
 
@@ -78,7 +78,8 @@ export interface Kv {
   /**
    * Deletes a key, or with `options.recurse` all keys that begin with it.
    *
-   * @returns False if `options.cas` did not match, and nothing was deleted.
+   * @returns False if the key exists with another index than `options.cas`, and was not deleted.
+   *   For a missing key, the result is true whatever `cas` is.
    * @example
    * await consul.kv.delete("cache/", { recurse: true });
    */

@@ -442,9 +442,20 @@ async function configure(
   );
   const config = await loadConfig(withFeaturesOff(sources, without), runtime.host);
   requireConfiguredFeatures(config, without, leftOutSuffix);
+  refuseProcessSettings(config);
 
   const others = listen === "none" ? "none" : othersOf(config);
   return { config: others === "none" && config.server ? { ...config, bootstrap: true } : config, others };
+}
+
+/** Only `consul agent` applies these settings, because it owns its process and its log. */
+function refuseProcessSettings({ logJson, logFile, enableSyslog, pidFile }: AgentConfig): void {
+  const settings = { log_json: logJson, log_file: logFile, enable_syslog: enableSyslog, pid_file: pidFile };
+  for (const [key, value] of Object.entries(settings)) {
+    if (!value) continue;
+    const advice = key === "pid_file" ? "Leave it out" : 'Use the option "logger" instead';
+    throw new AgentError("config-invalid", { message: `config.${key} has no effect in an embedded agent. ${advice}` });
+  }
 }
 
 function othersOf(config: AgentConfig): Others {

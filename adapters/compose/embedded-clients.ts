@@ -37,6 +37,8 @@ export class EmbeddedClients implements InternalPlugin {
       drain: async () => {
         await Promise.all([...this.#active].map((client) => client.close()));
         this.#isConnected = false;
+        // A registration that was made meanwhile would keep the process alive with its heartbeats.
+        for (const client of this.#active) void client.close();
       },
     };
   }

@@ -57,6 +57,45 @@ describe("the one client", () => {
     assert.throws(() => agent.createClient({ address: "other" } as never), { code: "config-invalid" });
   });
 
+  it("closing a client while serve is starting leaves no server and no registration", async () => {
+    await using agent = await createAgent({ config: { connect: { enabled: true } } });
+    const consul = agent.createClient({ as: "db" });
+    const serving = consul.serve(() => new Response(), { address: "127.0.0.1" });
+    await Promise.all([consul.close(), assert.rejects(serving, { code: "closed" })]);
+    assert.deepEqual(await agent.consul.request("/v1/agent/services"), {});
+  });
+
+  it("serve rejects with the reason of an aborted signal", async () => {
+    await using agent = await createAgent({ config: { connect: { enabled: true } } });
+    const options = { address: "127.0.0.1", signal: AbortSignal.abort("stop") };
+    const serving = agent.createClient({ as: "db" }).serve(() => new Response(), options);
+    await assert.rejects(serving, /^stop$/);
+  });
+
+  it("an agent ends a registration that was made while it was closing its other clients", async () => {
+    const agent = await createAgent({ listen: "none" });
+    const errors: unknown[] = [];
+    const late = agent.createClient({ onError: (error) => errors.push(Object(error).code) });
+    const isHeld = deferred<void>();
+    const holding = agent.consul.lock("lock", async ({ signal }) => {
+      isHeld.resolve();
+      await once(signal, "abort");
+      return late.register({ name: "late", port: 80, ttl: "1h" });
+    });
+    await isHeld.promise;
+
+    await agent.stop();
+    await holding;
+    // The client tries to deregister, instead of sending heartbeats for ever.
+    await waitFor(async () => errors.includes("closed"), Boolean).finally(late.close);
+  });
+
+  it("a request with an empty dc parameter goes to the client's default datacenter", async () => {
+    await using agent = await createAgent({ listen: "none" });
+    const consul = agent.createClient({ datacenter: "elsewhere" });
+    await assert.rejects(consul.request("/v1/kv/a", { method: "PUT", query: { dc: "" } }), /No path to datacenter/);
+  });
+
   it("a plugin's client ends a response that is still arriving when the plugin stops", async () => {
     const client = deferred<Client>();
     await using agent = await agentWith(({ consul }) => client.resolve(consul));

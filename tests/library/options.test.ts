@@ -99,6 +99,27 @@ describe("the option logger", () => {
   });
 });
 
+describe("the option config", () => {
+  it("createAgent rejects the settings that only `consul agent` applies", async () => {
+    const settings = { log_json: true, log_file: "agent.log", enable_syslog: true, pid_file: "agent.pid" };
+    for (const [key, value] of Object.entries(settings)) {
+      const message = new RegExp(`config.${key} has no effect in an embedded agent`);
+      await assert.rejects(createAgent({ listen: "none", config: { [key]: value } }), { code: "config-invalid", message });
+    }
+  });
+
+  it("createAgent rejects the forms of services and checks that only agent.local accepts", async () => {
+    const refused = [
+      [{ services: [{ name: "a", enableTagOverride: true }] }, /invalid config key services\[0\].enableTagOverride/],
+      [{ service: { name: "a", connect: { sidecarService: {} } } }, /invalid config key service.connect.sidecarService/],
+      [{ service: { name: "a", port: "80" } }, /'service.port' expected type 'int'/],
+      [{ checks: [{ name: "a", ttl: 1000 }] }, /'checks\[0\].ttl' expected type 'string'/],
+    ] as const;
+    for (const [config, message] of refused)
+      await assert.rejects(createAgent({ listen: "none", config }), { code: "config-invalid", message });
+  });
+});
+
 describe("the option without", () => {
   it("without removes every feature that it names from an agent", async () => {
     await using complete = await createAgent();

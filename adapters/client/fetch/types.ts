@@ -194,7 +194,8 @@ export interface Client extends BasicClient {
    *
    * @throws {ConsulError} `"bad-request"` if the client has no `as`, `"permission-denied"` if the
    *   agent denies the certificate or the registration, `"unavailable"` if no agent answers or the
-   *   port cannot be bound, and `"not-supported"` except on Node, Bun and Deno.
+   *   port cannot be bound, `"closed"` if the client is closed meanwhile, and `"not-supported"`
+   *   except on Node, Bun and Deno.
    * @example
    * import { createClient } from "proconsul/client";
    *

@@ -10,7 +10,7 @@ import { registrationRules } from "../definition.ts";
 import { ConsulError } from "../errors.ts";
 import type { Handler, Peer, ServeOptions, Server } from "../fetch/types.ts";
 import { register } from "../register.ts";
-import { addParticipant, type Lifecycle, shutDown } from "../shutdown.ts";
+import { addParticipant, type Lifecycle, rejectAsClosed, shutDown } from "../shutdown.ts";
 import type { Transport } from "../transport.ts";
 import { joinMesh, type MeshContext, toConsulError } from "./join.ts";
 
@@ -24,10 +24,12 @@ interface ServingClient {
   readonly service: string | undefined;
   readonly transport: Transport;
   readonly lifecycle: Lifecycle;
+  /** Aborts if the client is closed while the server starts. */
+  readonly closed: AbortSignal;
 }
 
 export async function openServer(client: ServingClient, handler: Handler, given?: ServeOptions): Promise<Server> {
-  const { service: name, transport, lifecycle } = client;
+  const { service: name, transport, lifecycle, closed } = client;
   if (name === undefined) {
     throw new ConsulError("bad-request", 'serve() needs the name of its service. Use createClient({ as: "web" })');
   }
@@ -59,6 +61,8 @@ export async function openServer(client: ServingClient, handler: Handler, given?
       limits: { ...limits, ...(bodyBytesMax !== undefined && { bodyBytesMax }) },
     });
 
+    if (closed.aborted) await rejectAsClosed(lifecycle);
+
     const { port } = listener.local as Address;
     // This server speaks only HTTP/1.1, even if its service is declared as "http2".
     const meta = { protocol: "http", ...options.meta };
@@ -75,6 +79,7 @@ export async function openServer(client: ServingClient, handler: Handler, given?
   } catch (error) {
     end();
     await drain(0);
+    options.signal?.throwIfAborted();
     throw toConsulError(`Cannot serve "${name}"`, error);
   }
 }

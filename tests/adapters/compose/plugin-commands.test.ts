@@ -137,6 +137,25 @@ describe("the run of a plugin's command", () => {
     assert.deepEqual(requests, [["/base/v1/kv/k", "t", "Basic YTpi"]]);
   });
 
+  itWithCleanup("the flag -stale makes the reads of a plugin's command stale, but not its writes", async ({ after }) => {
+    const requests: string[] = [];
+    const server = createServer(({ method, url }, response) => {
+      requests.push(`${method} ${url}`);
+      response.setHeader("Connection", "close").end("[]");
+    });
+    after(() => server.close());
+    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+    const env = { CONSUL_HTTP_ADDR: `127.0.0.1:${(server.address() as AddressInfo).port}` };
+    const run: PluginCommand["run"] = async ({ consul }) => {
+      await consul.kv.get("k");
+      await consul.kv.put("k", "v");
+    };
+
+    await consul("-stale", { run }, env);
+    await consul("", { run }, env);
+    assert.deepEqual(requests, ["GET /v1/kv/k?stale=", "PUT /v1/kv/k", "GET /v1/kv/k", "PUT /v1/kv/k"]);
+  });
+
   itExceptOn(
     { win32: "Node has no Unix sockets there" },
     "the client of a plugin's command connects to a Unix socket",
