@@ -67,6 +67,15 @@ export interface BasicClient {
    */
   register(options: RegistrationOptions): Promise<Registration>;
 
+  /** Yields the body of a path as text, or `undefined` for a missing key. */
+  watch(path: string, options: WatchOptions & { readonly responseType: "text" }): Watch<string | undefined>;
+
+  /** Yields the body of a path as a Uint8Array, or `undefined` for a missing key. */
+  watch(
+    path: string,
+    options: WatchOptions & { readonly responseType: "bytes" },
+  ): Watch<ReturnType<Uint8Array["slice"]> | undefined>;
+
   /**
    * Yields the JSON of any path that supports blocking queries, now and whenever it changes.
    *
@@ -77,6 +86,15 @@ export interface BasicClient {
    */
   watch<Body = unknown>(path: string, options?: WatchOptions): Watch<Body>;
 
+  /** Calls any path, and returns the body as text, or `undefined` for a missing key. */
+  request(path: string, options: RequestOptions & { readonly responseType: "text" }): Promise<string | undefined>;
+
+  /** Calls any path, and returns the body as a Uint8Array, or `undefined` for a missing key. */
+  request(
+    path: string,
+    options: RequestOptions & { readonly responseType: "bytes" },
+  ): Promise<ReturnType<Uint8Array["slice"]> | undefined>;
+
   /**
    * Calls any path of the HTTP API.
    *
@@ -85,7 +103,7 @@ export interface BasicClient {
    * @throws {ConsulError} `"bad-request"` if the response is not JSON, and no other type is given.
    * @example
    * const leader = await consul.request<string>("/v1/status/leader");
-   * const snapshot = await consul.request<Uint8Array>("/v1/snapshot", { responseType: "bytes" });
+   * const snapshot = await consul.request("/v1/snapshot", { responseType: "bytes" });
    */
   request<Body = unknown>(path: string, options?: RequestOptions): Promise<Body>;
 
@@ -123,9 +141,10 @@ export function createClientParts(options: TransportOptions, { onChange, platfor
     service: (name, options) => createServiceLookup(tracked, name, options),
     lock: (key, work, options) => lock(transport, lifecycle, key, work, options),
     register: (options) => register(transport, lifecycle, options),
-    watch: (path, options) =>
+    watch: (path: string, options?: WatchOptions) =>
       watch(tracked, path, { ...parseOptions(watchRules, options), isAnyPath: true }, (body: never) => body),
-    request: async (path, options) => tracked.send(path, { ...parseOptions(requestRules, options), isAnyPath: true }),
+    request: async (path: string, options?: RequestOptions) =>
+      tracked.send<never>(path, { ...parseOptions(requestRules, options), isAnyPath: true }),
     close,
     [Symbol.asyncDispose]: close,
   };

@@ -75,7 +75,7 @@ export interface CheckOptions {
   /** A description for people. */
   readonly notes?: string | undefined;
   /** The status before the first result. Default: "critical". */
-  readonly status?: string | undefined;
+  readonly status?: "passing" | "warning" | "critical" | undefined;
   /** A URL to request. A status of 2xx passes, 429 is a warning, and all else is critical. */
   readonly http?: string | undefined;
   /** The method of an HTTP check. Default: "GET". */
@@ -260,7 +260,7 @@ export interface Definition {
   readonly ttl: number;
   readonly check: (() => unknown) | undefined;
   /** The body of a registration whose TTL check begins with this status, and has the UID. */
-  body(status: string, uid: string): object;
+  body(status: NonNullable<CheckOptions["status"]>, uid: string): object;
 }
 
 /** Throws "bad-request". Agents read the keys of a body in any letter case. */
@@ -276,7 +276,7 @@ export function parseRegistration(given: RegistrationOptions): Definition {
   const manualChecks = checks.filter((each) => each.ttl && each.id);
   const { ttl = ttlDefault, deregisterCriticalServiceAfter = deregisterAfterDefault } = { ...options, ...heartbeatCheck };
 
-  function body(status: string, uid: string): object {
+  function body(status: NonNullable<CheckOptions["status"]>, uid: string): object {
     const notes = [heartbeatCheck?.notes, uid].filter(Boolean).join(" ");
     return {
       ...options,

@@ -19,8 +19,8 @@ export interface Entry {
   readonly index: number;
   /** The session that holds the key as a lock. */
   readonly session: string | undefined;
-  /** Returns a copy of the value's bytes. */
-  bytes(): Uint8Array;
+  /** Returns a copy of the value's bytes, as a Uint8Array that web APIs such as `Response` take. */
+  bytes(): ReturnType<Uint8Array["slice"]>;
   /**
    * Parses the value as JSON. `Shape` is not checked.
    *

@@ -51,7 +51,8 @@ export interface Service {
   /**
    * Picks a healthy instance at random, in proportion to the weights. Each call asks the agent.
    *
-   * @throws {ConsulError} `"no-instance"` if there is no healthy instance.
+   * @throws {ConsulError} `"no-instance"` if there is no healthy instance, also if the service is
+   *   not registered at all.
    */
   pick(options?: ReadOptions): Promise<Instance>;
 

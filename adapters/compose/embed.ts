@@ -13,7 +13,7 @@ import type { Agent } from "../../core/agent/agent.ts";
 import { serverOf } from "../../core/agent/members/servers.ts";
 import type { NetworkComponents } from "../../core/agent/network.ts";
 import { createServer } from "../../core/agent/server/server.ts";
-import type { AgentApi } from "../../core/api/agent.ts";
+import { type LocalApi, unknownIdError } from "../../core/api/local.ts";
 import type { PluginStatus } from "../../core/api/plugins.ts";
 import { parseArgument, parseOptions, parseSetting } from "../../core/config/arguments.ts";
 import type { AgentConfig } from "../../core/config/config.ts";
@@ -21,7 +21,7 @@ import { parseCheck, parseService } from "../../core/config/definitions-from-cod
 import type { ConfigInput } from "../../core/config/input.ts";
 import type { CheckDefinitionInput, ServiceDefinitionInput } from "../../core/config/input-keys.ts";
 import { emptySources, loadConfig } from "../../core/config/load.ts";
-import { AgentError } from "../../core/errors/errors.ts";
+import { AgentError, hasErrorCode } from "../../core/errors/errors.ts";
 import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
 import { type AnyPlugin, isInternalPlugin } from "../../core/plugin/host.ts";
 import type { InternalPlugin } from "../../core/plugin/plugin.ts";
@@ -32,6 +32,7 @@ import { callback, json, listOf, nonEmpty, object, oneOf, type Rules, rule, stri
 import type { ClientFactory } from "../client/fetch/client.ts";
 import type { Client } from "../client/fetch/types.ts";
 import type { Plugin } from "../plugin/plugin.ts";
+import { disconnectedError } from "../plugin/support/client.ts";
 import { type InProcessHttpServer, withInProcessFetch } from "../shared/http/capture-http.ts";
 import { embeddedAgentRequest } from "../shared/http/request-for.ts";
 import { openKeyValueStorage } from "../shared/storage/key-value-storage.ts";
@@ -117,7 +118,13 @@ export const agentRules: Rules<CreateAgentOptions> = {
   overrides: listOf(rule<Override>("the result of override()", (given) => given?.kind === "override")),
 };
 
-/** A running agent. */
+/**
+ * A running agent.
+ *
+ * Once it has stopped, left its cluster or been killed, `local`, `fetch` and `ready` reject with an
+ * `AgentError` of the code `"closed"`. `createClient` and the calls of its clients fail with a
+ * `ConsulError` of that code. Only `plugins` and `stop` still work.
+ */
 export interface AgentHandle {
   /** The UUID of the agent's node. */
   readonly nodeId: string;
@@ -126,8 +133,17 @@ export interface AgentHandle {
   /** The IP address and port of the DNS server. Undefined without sockets, or without DNS. */
   readonly dns: { readonly host: string; readonly port: number } | undefined;
   /**
-   * The address that other agents join, such as "127.0.0.1:49153": `{ retry_join: [joinAddress] }`.
-   * Undefined without sockets.
+   * The address that other agents join, such as "127.0.0.1:49153". Undefined without sockets, and
+   * for a member of `createCluster`.
+   *
+   * Each agent needs its own `node_name`. The default is the host name, which all agents of one
+   * process share.
+   *
+   * @example
+   * import { createAgent } from "proconsul";
+   *
+   * const first = await createAgent({ config: { node_name: "a" } });
+   * await createAgent({ config: { node_name: "b", retry_join: [first.joinAddress] } });
    */
   readonly joinAddress: string | undefined;
   /**
@@ -144,7 +160,7 @@ export interface AgentHandle {
   /**
    * Returns a client like {@link consul} with other options, such as `token`, `datacenter` or `as`.
    *
-   * @throws {AgentError} With the code `"config-invalid"` if an option is invalid, or if `token` is
+   * @throws {ConsulError} With the code `"bad-request"` if an option is invalid, or if `token` is
    *   present but undefined.
    */
   createClient(options: AgentClientOptions): Client;
@@ -168,7 +184,11 @@ export interface AgentHandle {
      * await agent.local.registerService({ name: "web", port: 8080, tags: ["v2"] });
      */
     registerService(definition: ServiceDefinitionInput & { readonly name: string }): Promise<void>;
-    /** Removes a service, its checks and its sidecar. An unknown ID only logs a warning. */
+    /**
+     * Removes a service, its checks and its sidecar.
+     *
+     * @throws {AgentError} With the code `"not-found"` if the ID is unknown.
+     */
     deregisterService(id: string): Promise<void>;
     /**
      * Registers a health check, or replaces the check with the same ID. The ID defaults to the
@@ -178,14 +198,18 @@ export interface AgentHandle {
      *   `"not-found"` if it refers to a service that this agent does not have.
      */
     registerCheck(definition: CheckDefinitionInput & { readonly name: string }): Promise<void>;
-    /** Removes a health check. Does nothing if the ID is unknown. */
+    /**
+     * Removes a health check.
+     *
+     * @throws {AgentError} With the code `"not-found"` if the ID is unknown.
+     */
     deregisterCheck(id: string): Promise<void>;
     /**
      * Sets the status of a TTL check, and restarts its TTL.
      *
      * @param output The text shown with the status. Default: "".
-     * @throws {AgentError} With the code `"rejected"` if there is no TTL check with this ID, or
-     *   `"bad-request"` if the status is invalid.
+     * @throws {AgentError} With the code `"not-found"` if the ID is unknown, `"rejected"` if the
+     *   check has no TTL, or `"bad-request"` if the status is invalid.
      * @example
      * import { createAgent } from "proconsul";
      *
@@ -336,12 +360,19 @@ export async function createEmbeddedAgent(preset: Preset, given?: CreateAgentOpt
     dns: dns !== undefined && "host" in dns ? dns : undefined,
     joinAddress: gossip !== undefined && "host" in gossip ? formatAddress(gossip) : undefined,
     consul: clients.create({}),
-    createClient: (clientOptions) => clients.create(clientOptions),
+    createClient(clientOptions) {
+      if (agent.isStopped) throw disconnectedError();
+      return clients.create(clientOptions);
+    },
     plugins: () => agent.plugins(),
     local: localOf(agent),
-    fetch: async (input, init) => runtime.httpServer.fetch(embeddedAgentRequest(input, base, init)),
+    async fetch(input, init) {
+      requireRunning(agent);
+      return runtime.httpServer.fetch(embeddedAgentRequest(input, base, init));
+    },
     async ready() {
       await readyWithOthers(agent, runtime.clock);
+      requireRunning(agent);
       await prepared.waitForStart("all");
     },
     stop,
@@ -370,14 +401,35 @@ function refuseUndefinedTokens(plugins: ConfigInput["plugins"]): void {
     if ("token" in Object(block)) parseSetting(string, Object(block).token, `The token of the plugin "${name}"`);
 }
 
-function localOf({ local }: AgentApi): AgentHandle["local"] {
+function requireRunning(agent: Agent): void {
+  if (agent.isStopped) throw new AgentError("closed", { message: "The agent has stopped. Create a new one to continue" });
+}
+
+function localOf(agent: Agent): AgentHandle["local"] {
   const parseId = (id: string) => parseArgument(nonEmpty, id, "id");
+  const local = (): LocalApi => {
+    requireRunning(agent);
+    return agent.local;
+  };
+  const requireKnown = (kind: "service" | "check", id: string): void => {
+    const known = kind === "service" ? agent.local.services : agent.local.checks;
+    if (!known.has(id)) throw unknownIdError(kind, id);
+  };
+
   return {
-    registerService: async (definition) => local.registerService(parseService(definition)),
-    deregisterService: async (id) => local.deregisterService(parseId(id)),
-    registerCheck: async (definition) => local.registerCheck(parseCheck(definition)),
-    deregisterCheck: async (id) => local.deregisterCheck(parseId(id)),
-    updateTtl: async (id, status, output = "") => local.updateTtl(parseId(id), status, parseArgument(string, output, "output")),
+    registerService: async (definition) => local().registerService(parseService(definition)),
+    deregisterService: async (id) => local().deregisterService(parseId(id), () => requireKnown("service", id)),
+    registerCheck: async (definition) => local().registerCheck(parseCheck(definition)),
+    deregisterCheck: async (id) => local().deregisterCheck(parseId(id), () => requireKnown("check", id)),
+    async updateTtl(id, status, output = "") {
+      try {
+        await local().updateTtl(parseId(id), status, parseArgument(string, output, "output"));
+      } catch (error) {
+        // Like Consul, the agent has one error for an unknown check and for a check without a TTL.
+        if (hasErrorCode(error, "rejected")) requireKnown("check", id);
+        throw error;
+      }
+    },
   };
 }
 
@@ -391,6 +443,11 @@ function listedPlugins(
 
   const given = plugins.map(parseAgentPlugin);
   for (const plugin of given) {
+    if (isInternalPlugin(plugin) && builtIn.some(({ name }) => name === plugin.name)) {
+      const message = `The feature "${plugin.name}" is already built in. Remove it from the option "plugins"`;
+      throw new AgentError("config-invalid", { message });
+    }
+
     const hasProviders = !isInternalPlugin(plugin) && Boolean(plugin.providers?.length);
     if (hasProviders) requireFeature(without, "auto-join", `The plugin "${plugin.name}"`, leftOutSuffix);
   }
@@ -481,7 +538,7 @@ async function settle(agent: Agent, others: Others, joined: Promise<void>, clock
 async function readyWithOthers(agent: Agent, clock: Clock): Promise<void> {
   let waiting = true;
   const ready = async (): Promise<void> => {
-    while (waiting) {
+    while (waiting && !agent.isStopped) {
       const reached = await agent.ready().then(
         () => true,
         () => false, // no server is known yet, or none of them leads

@@ -1,8 +1,8 @@
 /** Creates the clients of an embedded agent, and closes them before the agent leaves or stops. */
-import { parseOptions } from "../../core/config/arguments.ts";
 import { assert } from "../../core/errors/errors.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/plugin/plugin.ts";
 import { defined, type Rules } from "../../core/values/rules.ts";
+import { parseOptions } from "../client/arguments.ts";
 import { type ClientFactory, clientRules, createPortableClient } from "../client/fetch/client.ts";
 import type { Client, ClientOptions } from "../client/fetch/types.ts";
 import { warnOnConsole } from "../client/transport.ts";
@@ -43,10 +43,10 @@ export class EmbeddedClients implements InternalPlugin {
     };
   }
 
-  /** Throws `config-invalid` if the options are wrong. */
+  /** Throws a ConsulError of the code `bad-request` if the options are wrong. */
   create(given: AgentClientOptions): Client {
     assert(this.#internals !== undefined, "the agent has been set up");
-    const options = parseOptions(agentClientRules, given, "createClient");
+    const options = parseOptions(agentClientRules, given);
 
     const { client } = createInProcessClient(this.#internals, {
       token: "",

@@ -1,6 +1,7 @@
 /**
- * `proconsul/features`: the optional features that run on every runtime. `createAgent` and
- * `consul agent` have all of them. At the edge, import those that you need (docs/guides/edge.md).
+ * `proconsul/features`: the optional features that run on every runtime. `consul agent` and
+ * `createAgent`, also that of `proconsul/web`, have all of them built in. At the edge, import those
+ * that you need (docs/guides/edge.md).
  */
 import { aclPlugin as internalAcl } from "../../plugins/acl/plugin.ts";
 import { connectPlugin as internalConnect } from "../../plugins/connect/plugin.ts";
@@ -16,7 +17,11 @@ export type { BuiltInPlugin };
 /** Manages ACL tokens, policies, roles and logins. `acl.enabled` needs it. */
 export const aclPlugin: BuiltInPlugin = internalAcl;
 
-/** The service mesh: intentions, config entries and certificates. */
+/**
+ * The service mesh: intentions, config entries, and the discovery chains that route `consul.fetch`.
+ * Its certificate authority, and therefore mutual TLS, needs the `proconsul` of Node, Bun or Deno.
+ * In `proconsul/web` and at the edge, a request for certificates fails with the status 500.
+ */
 export const connectPlugin: BuiltInPlugin = internalConnect;
 
 /** Makes the agent a read-only replica of the cluster in the block `follow`. Experimental. */

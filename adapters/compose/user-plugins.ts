@@ -21,7 +21,7 @@ import { describeThrown, StatusTracker } from "../plugin/support/status.ts";
 import { requireFeature } from "./left-out.ts";
 import type { LoadedModule } from "./loading/loading.ts";
 
-/** A built-in feature from `proconsul/features`. Pass it in the option `plugins`. */
+/** A feature from `proconsul/features`, for the option `plugins` of `proconsul/edge`. */
 export interface BuiltInPlugin {
   /** The name of the feature, such as "acl". */
   readonly name: string;

@@ -11,9 +11,13 @@ export * from "../compose/library-exports.ts";
  * Starts an agent in this process. By default it is a single server that keeps its data in memory
  * and listens on free ports of 127.0.0.1.
  *
+ * A server bootstraps its own cluster, unless it has `retry_join` or a `bootstrap_expect` above 1.
+ * With `retry_join`, set `bootstrap: true` on the first server, or no leader is ever elected. Give
+ * each agent of a cluster its own `node_name`, because the default is the host name.
+ *
  * Resolves when the agent can read and write. An agent that joins a cluster waits at most 10 s for
- * that, and then keeps trying in the background. A server with `bootstrap_expect` above 1 does not
- * wait; call `ready` once all servers are started.
+ * that. It then resolves even without a leader, and keeps trying in the background. A server with
+ * `bootstrap_expect` above 1 does not wait; call `ready` once all servers are started.
  *
  * @throws {AgentError} With the code `"config-invalid"` if an option or the configuration is
  *   invalid, `"address-in-use"` if a port is taken, or `"storage-failed"` if `dataDir` or
@@ -41,6 +45,9 @@ export async function createAgent(options?: CreateAgentOptions): Promise<AgentHa
  *
  * const cluster = await createCluster({ servers: 3, clients: 1 });
  * const leader = await cluster.leader();
+ * const members = await leader.consul.request<{ Name: string }[]>("/v1/agent/members");
+ * console.log(members.map(({ Name }) => Name));
+ *
  * await leader.kill();
  * console.log(`The new leader is ${(await cluster.leader()).name}`);
  * await cluster.stop();

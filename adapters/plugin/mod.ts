@@ -11,11 +11,13 @@ export { definePlugin, type LocalNode, type Plugin, type PluginContext, type Plu
 
 // Configuration.
 
+export type { Duration } from "../../core/values/rules.ts";
 export { parseDuration } from "./duration.ts";
 export type { Schema, SchemaIssue, SchemaResult, StandardSchema } from "./support/schema.ts";
 
 // The client.
 
+export type { Entry } from "../client/entry.ts";
 export { ConsulError } from "../client/errors.ts";
 export type { Client } from "../client/fetch/types.ts";
 

@@ -1,14 +1,46 @@
 /** Checks the shape of a plugin, which may come from plain JavaScript. */
-import type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
-import { boolean, callback, listOf, nonEmpty, parseFields, type Rules, rule, typeOf } from "../../core/values/rules.ts";
+import type { DiscoveryKey, DiscoveryProvider } from "../../core/plugin/discovery.ts";
+import {
+  boolean,
+  callback,
+  listOf,
+  mapOf,
+  nonEmpty,
+  parseFields,
+  type Rule,
+  type Rules,
+  rule,
+  string,
+  typeOf,
+} from "../../core/values/rules.ts";
 import { parseCommand } from "./extensions/commands.ts";
 import type { Plugin, PluginLifecycle } from "./plugin.ts";
 import { schemaRule } from "./support/schema.ts";
 
-const providerRule = rule<DiscoveryProvider>(
+const providerShape = rule<DiscoveryProvider>(
   "an object with a name and a function discover",
   (given) => typeof given?.name === "string" && given.name !== "" && typeof given.discover === "function",
 );
+
+const keyRules: Rules<DiscoveryKey> = {
+  help: string,
+  required: boolean,
+  default: string,
+  oneOf: listOf(string),
+  address: boolean,
+  secret: boolean,
+};
+
+const keysRule = mapOf((given, name) => parseFields(keyRules, ["help"], given, name));
+
+/** A provider may have further members, such as the state of a class. */
+const providerRule: Rule<DiscoveryProvider> = (given, name) => {
+  const provider = providerShape(given, name);
+  if (provider.help !== undefined) string(provider.help, `${name}.help`);
+  if (provider.keys !== undefined) keysRule(provider.keys, `${name}.keys`);
+  if (provider.watch !== undefined) callback(provider.watch, `${name}.watch`);
+  return provider;
+};
 
 const pluginRules: Rules<Plugin> = {
   name: nonEmpty,

@@ -24,6 +24,9 @@ const openStore = typeof indexedDB === "undefined" ? undefined : openIndexedDb;
  * `agent.consul` or `agent.fetch`. Its data stays in memory unless `dataDir` names a database.
  * That is one of IndexedDB, unless you pass `storage`.
  *
+ * All features of `proconsul/features` are built in, including the UI, and `without` leaves them
+ * out. The service mesh has intentions, config entries and routing, but no certificates.
+ *
  * @throws {AgentError} With the code `"config-invalid"` if an option is invalid, or needs sockets
  *   or files.
  * @example

@@ -168,6 +168,7 @@ export class Agent implements AgentApi {
   #stopping: Promise<void> | undefined;
   #onTokenSet: (() => void) | undefined;
   #left = false;
+  #isStopped = false;
 
   constructor(dependencies: AgentDependencies) {
     const { runtime, config, nodeId, plugins } = dependencies;
@@ -249,6 +250,11 @@ export class Agent implements AgentApi {
     this.#metrics = new AgentMetrics({ clock, metrics, host, version: this.version, look: () => this.#onSecond() });
     const { sections } = config;
     this.#plugins = new PluginHost({ plugins, runtime, logger, agent: this, hooks: this.hooks, sections, rpc, server, client });
+  }
+
+  /** Becomes true during `stop`, after the plugins have drained. Until then, they may use it. */
+  get isStopped(): boolean {
+    return this.#isStopped;
   }
 
   get config(): AgentConfig {
@@ -484,15 +490,17 @@ export class Agent implements AgentApi {
 
   #openSource(entry: string, pool: "lan" | "wan"): AutoJoinSource {
     const [open] = this.#plugins.extensions(addressSources);
-    if (open === undefined)
-      throw new AgentError("not-supported", { message: 'Joining by provider= needs the plugin "auto-join"' });
-    return open(entry, pool);
+    if (open !== undefined) return open(entry, pool);
+
+    const missing = this.#dependencies.network ? 'the plugin "auto-join"' : "sockets, and this agent has none";
+    throw new AgentError("not-supported", { message: `Joining by provider= needs ${missing}` });
   }
 
   async #stop(): Promise<void> {
     this.#logger.log("info", "Requesting shutdown");
     this.#readiness.stop();
     await this.#plugins.drain();
+    this.#isStopped = true;
     this.hooks.notify("agentStopping", {});
     this.#unfollowFiles?.();
     this.#unfollowRuntimeWarnings?.();

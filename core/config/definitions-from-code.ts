@@ -40,11 +40,15 @@ function parse<Definition>(
   const decoded = decodeDefinition(kind, JSON.parse(parseArgument(json, given, `Cannot register the ${kind}`)));
   const errors = [
     ...decoded.errors,
-    ...decoded.unknown.map((key) => `unknown key "${key}". The nearest is "${decoded.nearest.get(key)}"`),
+    ...decoded.unknown.map((key) => describeUnknownKey(key, decoded.nearest.get(key))),
     // A file gets a warning for these, but an embedded agent may have no log.
     ...decoded.ignored.map((key) => `"${key}" has no effect in this agent. Leave it out`),
   ];
   const definition = build(decoded.settings, errors);
   if (errors.length > 0) throw createError(errors.join("; "));
   return definition;
+}
+
+function describeUnknownKey(key: string, nearest: string | undefined): string {
+  return nearest === undefined ? `unknown key "${key}"` : `unknown key "${key}". The nearest is "${nearest}"`;
 }

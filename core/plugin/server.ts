@@ -127,7 +127,10 @@ export interface SnapshotTarget {
   write(name: string, content: AsyncIterable<Uint8Array>, context: { readonly signal: AbortSignal }): Promise<void>;
   /** Yields what is stored, and not a copy from a cache: the schedule verifies this. */
   read(name: string, context: { readonly signal: AbortSignal }): AsyncIterable<Uint8Array>;
-  /** Deletes a file. If the target must retain it, reject with an error of `code` "rejected". */
+  /**
+   * Deletes a file. If the target must retain it, throw any error whose `code` is "rejected":
+   * `Object.assign(new Error("The file is under a legal hold"), { code: "rejected" })`.
+   */
   remove(name: string, context: { readonly signal: AbortSignal }): Promise<void>;
 }
 

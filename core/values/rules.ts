@@ -32,8 +32,11 @@ export function rule<Value>(expected: string, accepts: (value: Value) => unknown
   };
 }
 
+const anyString = rule<string>("a string", (value) => typeof value === "string");
 /** UTF-8 cannot hold a lone surrogate. */
-export const string: Rule<string> = rule("a well-formed string", (value) => typeof value === "string" && !/\p{Cs}/u.test(value));
+const wellFormed = rule<string>("a well-formed string", (value) => !/\p{Cs}/u.test(value));
+
+export const string: Rule<string> = (value, name) => wellFormed(anyString(value, name), name);
 export const nonEmpty: Rule<string> = (value, name) => rule<string>("non-empty", Boolean)(string(value, name), name);
 export const boolean: Rule<boolean> = rule("a boolean", (value) => typeof value === "boolean");
 export const callback: Rule<() => never> = rule("a function", (value) => typeof value === "function");
@@ -108,7 +111,7 @@ export function optionsOf<Options>(rules: Rules<Options>): Rule<Parsed<Options>>
     // The known keys are read too, because an option may be inherited, or a getter of a class.
     for (const key of [...Object.keys(given), ...known]) {
       const option = key.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
-      if (!known.includes(option)) throw new TypeError(`${name} has no "${key}". The nearest is "${nearestName(key, known)}"`);
+      if (!known.includes(option)) throw unknownKeyError(name, key, known, nearestName(key, known));
       const inner = rules[option as keyof Options];
       if (inner.rejectsUndefined ? key in given : given[key] !== undefined)
         parsed[option] ??= inner(given[key], `${name}.${key}`);
@@ -125,12 +128,17 @@ export function parseFields<Fields>(
   name: string,
 ): Parsed<Fields> {
   const unknown = Object.keys(object(given ?? {}, name)).find((key) => !Object.hasOwn(rules, key));
-  if (unknown !== undefined) throw new TypeError(`${name} has no "${unknown}". Its keys are ${Object.keys(rules).join(", ")}`);
+  if (unknown !== undefined) throw unknownKeyError(name, unknown, Object.keys(rules));
 
   const parsed = optionsOf(rules)(given, name);
   const missing = required.find((key) => parsed[key] === undefined);
   if (missing !== undefined) throw new TypeError(`${name}.${missing} is required`);
   return parsed;
+}
+
+function unknownKeyError(name: string, key: string, known: readonly string[], nearest?: string): TypeError {
+  const advice = nearest ? `The nearest is "${nearest}"` : `Its keys are ${known.join(", ")}`;
+  return new TypeError(`${name} has no "${key}". ${advice}`);
 }
 
 interface ArgumentParser {
@@ -158,10 +166,13 @@ export function createArgumentParser(toError: (message: string) => Error): Argum
 /** The names that other clients of Consul use. */
 const synonyms: Readonly<Record<string, string>> = { dc: "datacenter", host: "address" };
 
-/** The name with the fewest letters that only one of the two has. */
+const nameDistanceMax = 2;
+
+/** The name with the fewest letters that only one of the two has. Undefined if none is close. */
 export function nearestName(wrong: string, known: readonly string[]): string | undefined {
   const word = `${synonyms[wrong] ?? wrong}`.toUpperCase();
   const distance = (name: string): number =>
     [...word, ...name].filter((letter) => word.includes(letter) !== name.includes(letter)).length;
-  return [...known].sort((left, right) => distance(left.toUpperCase()) - distance(right.toUpperCase()))[0];
+  const close = known.filter((name) => distance(name.toUpperCase()) <= nameDistanceMax);
+  return close.sort((left, right) => distance(left.toUpperCase()) - distance(right.toUpperCase()))[0];
 }

@@ -24,7 +24,10 @@ export function libraryPages() {
   return new Map([index, ...pages].map(([file, text]) => [`${libraryFolder}/${file}`, text]));
 }
 
-/** Gives each declaration a heading on the page of the first entry that exports it. */
+/**
+ * Gives each declaration a heading on the page of one entry that exports it: the entry that is
+ * named like the declaration's adapter, or else the first.
+ */
 function locationsOf(entries) {
   const locations = new Map();
   const assignLocation = (declaration, entry) => {
@@ -34,7 +37,12 @@ function locationsOf(entries) {
     const heading = `${keyword} ${code(name)}${taken ? ` of ${file.split("/").at(-1)}` : ""}`;
     locations.set(declaration, { entry, heading, anchor: anchor(heading) });
   };
-  for (const entry of entries) for (const declaration of exportsOf(entry)) assignLocation(declaration, entry);
+  const homeOf = (declaration) =>
+    entries.find(
+      (entry) => entry.name === `proconsul/${declaration.file.split("/")[1]}` && exportsOf(entry).includes(declaration),
+    );
+  for (const entry of entries)
+    for (const declaration of exportsOf(entry)) assignLocation(declaration, homeOf(declaration) ?? entry);
   return locations;
 }
 

@@ -54,7 +54,7 @@ describe("the one client", () => {
 
     const response = await agent.createClient({ as: "web" }).fetch("http://db/");
     assert.deepEqual(await response.json(), { service: "web", datacenter: "dc1" });
-    assert.throws(() => agent.createClient({ address: "other" } as never), { code: "config-invalid" });
+    assert.throws(() => agent.createClient({ address: "other" } as never), { name: "ConsulError", code: "bad-request" });
   });
 
   it("closing a client while serve is starting leaves no server and no registration", async () => {

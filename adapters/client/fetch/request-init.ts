@@ -21,6 +21,10 @@ const requestMembers = ["method", "headers", "signal", "redirect", "integrity", 
 const initMembers = [...requestMembers, "cache", "keepalive", "mode", "priority", "referrer", "referrerPolicy"] as const;
 
 const initRule = rule<RequestInit>("an object", (value) => value === Object(value));
+const noDatacenterRule = rule(
+  "left out. To call another datacenter, use createClient({ datacenter })",
+  (value) => value === undefined,
+);
 const redirectRule = oneOf("follow", "manual", "error");
 const signalRule = rule<AbortSignal>("an AbortSignal", (value) => typeof value.aborted === "boolean" && value.addEventListener);
 
@@ -31,6 +35,9 @@ export function hrefOf(input: string | URL | Request): string {
 /** Merges both arguments. A proxy may pass its incoming `Request` as the second. */
 export async function toRequestInit(input: string | URL | Request, given?: RequestInit | null): Promise<RequestInit> {
   const options = parseArgument(initRule, given ?? {}, "options");
+  // Unlike other unknown members, this one would silently call the wrong instances.
+  parseArgument(noDatacenterRule, Object(options).datacenter, "options.datacenter");
+
   const sources = isRequest(input) ? [input, options] : [options];
   const init = mergeMembers(sources);
   parseArgument(redirectRule, init.redirect, "options.redirect");

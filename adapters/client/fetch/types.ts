@@ -141,11 +141,12 @@ export interface Client extends BasicClient {
    *
    * If the connection breaks, an idempotent request whose body is not a stream is retried, by
    * default up to 3 times. As with the global `fetch`, an error status is a normal response.
+   * To call another datacenter, create a client with the option `datacenter`.
    *
    * @throws {ConsulError} `"unknown-service"` if the service is not registered, `"no-instance"` if
    *   no instance is healthy, `"permission-denied"` if the token may not read it, `"unavailable"`
    *   if the agent or the last attempt failed, and `"bad-request"` for a URL with a port or
-   *   credentials.
+   *   credentials, or for `init.datacenter`.
    * @throws {TypeError} For a request or a redirect that the global `fetch` refuses, too.
    * @example
    * const response = await consul.fetch("http://orders/orders/7", { requestTimeout: "2s" });

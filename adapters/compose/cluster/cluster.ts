@@ -59,6 +59,8 @@ const clusterRules: Rules<CreateClusterOptions> = {
 export interface ClusterMember extends AgentHandle {
   /** The node name, such as "server-1" or "client-2". */
   readonly name: string;
+  /** Always undefined, because the members gossip over a simulated network. */
+  readonly joinAddress: undefined;
   /**
    * Simulates a crash: stops the agent without notifying the others, which detect it as failed. Its
    * data is kept for `restart`.

@@ -17,7 +17,7 @@ export interface PluginEvents {
   /** The agent has learned of a new leader ("ip:port"), or that there is none. */
   leaderChanged: { readonly leader: string | undefined };
   /** An event of `consul event` has arrived, and its filters select this agent. */
-  userEvent: { readonly id: string; readonly name: string; readonly payload: Uint8Array };
+  userEvent: { readonly id: string; readonly name: string; readonly payload: ReturnType<Uint8Array["slice"]> };
   /** `consul reload` has succeeded. The plugin's own `config` changes only with a restart. */
   configReloaded: undefined;
 }

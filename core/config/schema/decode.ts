@@ -37,7 +37,7 @@ export interface DecodedConfig {
   readonly errors: readonly string[];
   /** Unknown keys, dotted and sorted. */
   readonly unknown: readonly string[];
-  /** For each unknown key of a program, the most similar known name. */
+  /** For each unknown key of a program, the most similar known name, if one is close. */
   readonly nearest: ReadonlyMap<string, string | undefined>;
   /** Keys with a value that has no effect, dotted and sorted. `settings` does not contain them. */
   readonly ignored: readonly string[];

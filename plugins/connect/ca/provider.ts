@@ -68,8 +68,10 @@ export class CaProvider {
   /** Whether the store must wait for {@link prepare} before it answers such a query. */
   blocks(query: Query): boolean {
     if (query.kind !== "caRoots" && query.kind !== "discoveryChain") return false;
-    const { catalog, currentConfig } = this.#options;
-    if (query.kind === "caRoots" && query.existing) return !currentConfig().connect.isEnabled;
+    const { catalog, currentConfig, runtime } = this.#options;
+    // A chain has the trust domain only in its names for TLS, which such a runtime cannot use.
+    const isRootOptional = query.kind === "caRoots" ? query.existing : runtime.certificates === undefined;
+    if (isRootOptional) return !currentConfig().connect.isEnabled;
     this.#hasReaders = currentConfig().connect.isEnabled;
     return !this.#hasReaders || catalog.ca === undefined;
   }

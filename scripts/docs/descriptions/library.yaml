@@ -1,5 +1,5 @@
 # The entries of package.json, in the format of keys.yaml. A declaration that several entries export
-# is shown with the first of them.
+# is shown with the one that is named like its adapter, or else with the first of them.
 
 For applications:
   proconsul: Starts an agent, or a whole cluster for a test, in your own process.
@@ -9,6 +9,7 @@ For applications:
   proconsul/web: Starts a server without sockets, in a browser or under workerd.
   proconsul/edge: Runs a server in a Durable Object of Cloudflare Workers.
   proconsul/features: The optional features that run on every runtime, to choose from at the edge.
+    `proconsul` and `proconsul/web` have all of them built in.
   proconsul/rendezvous: The rendezvous server as a fetch handler, which needs only web APIs. On Node, Bun
     and Deno it can also store its data in a directory.
   proconsul/testing: The contract tests of your own key-value store, for any test runner.

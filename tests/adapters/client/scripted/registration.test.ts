@@ -41,8 +41,8 @@ const replacing = "a register?replace-existing-checks=true";
 
 itInVirtualTime("register() sends its checks with Go's durations, and takes the TTL check without an ID as its own", async () => {
   const { consul, bodies } = start();
-  const http = { http: "https://a", interval: "1s", timeout: "2s", status: "passing" };
-  const checks = [http, { id: "manual", ttl: "1m", status: "critical" }, { ttl: "3s", notes: "mine", name: "own" }];
+  const http = { http: "https://a", interval: "1s", timeout: "2s", status: "passing" as const };
+  const checks = [http, { id: "manual", ttl: "1m", status: "critical" as const }, { ttl: "3s", notes: "mine", name: "own" }];
   const { id } = await consul.register({ name: "web", port: 80, ttl: "9s", checks });
   const [
     {
@@ -201,7 +201,7 @@ itInVirtualTime(
       agent.intercept = ({ line }) => /register|service:x/.test(line) && !held.has("x") && status(400);
       const manual = [
         { id: "m", ttl: "1h" },
-        { id: "n", ttl: "1h", status: "warning" },
+        { id: "n", ttl: "1h", status: "warning" as const },
         { id: "t", tcp: "a:1", interval: "1s" },
       ];
       const { deregister } = await consul.register({ name: "web", id: "x", port: 80, checks: manual });
