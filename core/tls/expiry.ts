@@ -63,19 +63,23 @@ export class ExpiryMonitor {
     add("https_cert", config.https.certFile, [https.identity]);
     add("ca", config.rpc.caFile || config.rpc.caPath, rpc.authorities);
     add("https_ca", config.https.caFile || config.https.caPath, https.authorities);
+
+    const ended = this.#lifetimes.filter(({ name }) => !all.some((lifetime) => lifetime.name === name));
+    for (const lifetime of ended) this.#gaugeOf(lifetime).remove?.();
+
     this.#lifetimes = all;
     this.emitMetrics();
   }
 
   /** Sets the gauges, in seconds. Warns of each certificate once a day, and when it expires. */
   emitMetrics(): void {
-    const { clock, logger, metrics } = this.#ports;
+    const { clock, logger } = this.#ports;
     this.#warnings.set(this.#lifetimes.flatMap((lifetime) => problemOf(lifetime, clock.wall()) ?? []));
     for (const lifetime of this.#lifetimes) {
-      const { name, source, expiresAt } = lifetime;
+      const { source, expiresAt } = lifetime;
       const now = clock.wall();
       const left = expiresAt - now;
-      metrics.gauge(`agent.tls.${name}.expiry`).set(Math.floor(left / 1000));
+      this.#gaugeOf(lifetime).set(Math.floor(left / 1000));
       if (left > lifetime.notice || now < (this.#quietUntil.get(lifetime) ?? 0)) continue;
       this.#quietUntil.set(lifetime, now + (left > 0 ? Math.min(day, left) : day));
       const fields = { source, expires: describe(expiresAt, now) };
@@ -89,6 +93,10 @@ export class ExpiryMonitor {
     const now = this.#ports.clock.wall();
     const lines = this.#lifetimes.map(({ name, expiresAt }) => [`${name}_expires`, describe(expiresAt, now)]);
     return lines.length === 0 ? {} : { tls: Object.fromEntries(lines) };
+  }
+
+  #gaugeOf({ name }: Lifetime): ReturnType<Metrics["gauge"]> {
+    return this.#ports.metrics.gauge(`agent.tls.${name}.expiry`);
   }
 }
 

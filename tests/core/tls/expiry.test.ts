@@ -33,6 +33,29 @@ describe("the expiry of a certificate", () => {
     assert.deepEqual(lines, ["10 warn", "11 warn", "39.5 warn", "40 error"]);
   });
 
+  it("the expiry gauge of a TLS certificate ends when a reload removes the certificate", async () => {
+    const { tls: config } = await loadConfig(
+      { ...emptySources, fragments: ['data_dir = "/data" cert_file = "a"'] },
+      configHost(),
+    );
+    const ended: string[] = [];
+    const expiry = new ExpiryMonitor({
+      clock: { wall: () => 0 },
+      warnings: noWarnings,
+      logger: { log() {} },
+      metrics: { ...noMetrics, gauge: (name) => ({ set() {}, remove: () => void ended.push(name) }) },
+    });
+    const files = { authorities: [], identity: { pem: "", keyPem: "", startsAt: 0, expiresAt: 400 * day } };
+
+    expiry.follow({ config, rpc: files, https: files }, undefined);
+    expiry.follow({ config, rpc: files, https: files }, undefined);
+    assert.deepEqual(ended, []);
+
+    const noFiles = { authorities: [], identity: undefined };
+    expiry.follow({ config, rpc: noFiles, https: noFiles }, undefined);
+    assert.deepEqual(ended, ["agent.tls.cert.expiry"]);
+  });
+
   const valid = [0, 400] as const;
   const cases: readonly (readonly [string, Partial<Record<"cert" | "https", Days> & { cas: readonly Days[] }>, string])[] = [
     ["valid certificates cause no warning", {}, ""],
