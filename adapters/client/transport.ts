@@ -416,6 +416,9 @@ function appendQuery(url: URL, { datacenter, consistency, query = {} }: ApiReque
   const parameters: Record<string, unknown> = { dc: dc || datacenter };
   if (consistency) parameters[consistency] = "";
 
+  // Consul reads only the first `dc`, so an empty one in the path would hide the datacenter.
+  if (url.searchParams.get("dc") === "") url.searchParams.delete("dc");
+
   for (const [name, values] of Object.entries({ ...parameters, ...others })) {
     for (const value of [values ?? []].flat()) {
       if (value !== false) url.searchParams.append(name, `${value}`);

@@ -27,7 +27,9 @@ export class FetchRequest implements DirectRequest {
   }
 
   origin(): string {
-    return new URL(this.#request.url).origin;
+    const { origin } = new URL(this.#request.url);
+    // A URL with a custom scheme, as in an Electron app, has no origin.
+    return origin === "null" ? "http://localhost" : origin;
   }
 
   header(name: string): string | undefined {

@@ -94,6 +94,8 @@ describe("the one client", () => {
     await using agent = await createAgent({ listen: "none" });
     const consul = agent.createClient({ datacenter: "elsewhere" });
     await assert.rejects(consul.request("/v1/kv/a", { method: "PUT", query: { dc: "" } }), /No path to datacenter/);
+    await assert.rejects(consul.request("/v1/kv/a?dc=", { method: "PUT" }), /No path to datacenter/);
+    await assert.rejects(agent.consul.request("/v1/kv/a?dc=", { datacenter: "elsewhere" }), /No path to datacenter/);
   });
 
   it("a plugin's client ends a response that is still arriving when the plugin stops", async () => {

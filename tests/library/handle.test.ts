@@ -19,6 +19,7 @@ async function assertClosed(agent: AgentHandle): Promise<void> {
     () => agent.ready(),
     () => agent.consul.kv.get("a"),
     () => agent.consul.fetch("http://web/"),
+    () => agent.consul.watchEndpoint("web", { signal: AbortSignal.timeout(5000) }).next(),
     async () => agent.createClient({}),
   ];
   for (const call of calls) await assert.rejects(call, closed, `${call}`);

@@ -46,7 +46,7 @@ export function watchEndpoint(context: WatchContext, service: string, options?: 
   }
 
   function onError(error: unknown): undefined {
-    if (!(error instanceof ConsulError) || isRejection(error)) throw error;
+    if (!(error instanceof ConsulError) || isRejection(error) || error.code === "closed") throw error;
     if (error.code !== lastError) transport.report(error);
     lastError = error.code;
   }

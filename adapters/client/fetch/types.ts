@@ -167,7 +167,8 @@ export interface Client extends BasicClient {
    * Yields one instance, and another whenever the program should reconnect. While there is none, it
    * calls `onError` and waits.
    *
-   * @throws {ConsulError} `"bad-request"` or `"permission-denied"`, as `pickEndpoint` does.
+   * @throws {ConsulError} `"bad-request"`, `"permission-denied"` or `"closed"`, as `pickEndpoint`
+   *   does.
    * @example
    * for await (const { host } of consul.watchEndpoint("redis")) console.log(host);
    */

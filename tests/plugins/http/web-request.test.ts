@@ -34,4 +34,9 @@ describe("the URL that a handler sees", () => {
     const request = new FetchRequest(new Request("https://example.com/v1/a?b"), { host: "", port: 0 }, undefined);
     assert.equal(toWebRequest(request, "/v1/a", noBody, signal).url, "https://example.com/v1/a?b");
   });
+
+  it("a plugin sees the host localhost in a request whose URL has a custom scheme", () => {
+    const request = new FetchRequest(new Request("app://consul/v1/a?b"), { host: "", port: 0 }, undefined);
+    assert.equal(toWebRequest(request, "/v1/a", noBody, signal).url, "http://localhost/v1/a?b");
+  });
 });
