@@ -7,6 +7,7 @@
  *
  * Invariant: a stored deadline is never later than the real one, so an eviction extends no TTL.
  */
+import { AgentError } from "../../core/errors/errors.ts";
 import type { Alarm, Alarms } from "../../core/ports/alarms.ts";
 import type { EpochMillis } from "../../core/types/ids.ts";
 import type { SqlStorage } from "./platform.ts";
@@ -39,25 +40,11 @@ export class SqlAlarms implements Omit<Alarms, "keepAwake"> {
 
   constructor(storage: SqlStorage) {
     this.#sql = storage.sql;
+    refuseOldTable(this.#sql);
     // An index would double the cost of each write.
     this.#sql.exec("CREATE TABLE IF NOT EXISTS deadlines (name TEXT PRIMARY KEY, item TEXT) WITHOUT ROWID");
     this.#sql.exec("CREATE TABLE IF NOT EXISTS checkpoint (id INTEGER PRIMARY KEY, content TEXT)");
-    this.#migrate();
     this.load();
-  }
-
-  /**
-   * Takes over the table of 1.0.0-rc.2. Ours has another name, because that release would misread
-   * our rows after a rollback, and report an expired check as passing.
-   */
-  #migrate(): void {
-    const oldTables = this.#sql.exec("SELECT name FROM sqlite_master WHERE name = 'alarms'").toArray();
-    if (oldTables.length === 0) return;
-
-    this.#sql.exec("DELETE FROM checkpoint");
-    this.#sql.exec("DELETE FROM deadlines");
-    this.#sql.exec("INSERT INTO deadlines SELECT name, item FROM alarms");
-    this.#sql.exec("DROP TABLE alarms");
   }
 
   /** Infinity if nothing will be due. */
@@ -146,4 +133,14 @@ export class SqlAlarms implements Omit<Alarms, "keepAwake"> {
     this.#sql.exec("INSERT INTO checkpoint VALUES (1, ?1) ON CONFLICT DO UPDATE SET content = ?1", content);
     for (const [, entry] of postponed) entry.storedDue = dueOf(entry);
   }
+}
+
+/** Starting without the deadlines in this table would extend TTLs. */
+function refuseOldTable(sql: SqlStorage["sql"]): void {
+  const oldTables = sql.exec("SELECT name FROM sqlite_master WHERE name = 'alarms'").toArray();
+  if (oldTables.length === 0) return;
+
+  throw new AgentError("storage-failed", {
+    message: "Cannot use this Durable Object's data, because a release before 1.0.0-rc.3 wrote it. Run 1.0.0-rc.3 on it first",
+  });
 }

@@ -18,7 +18,7 @@ export interface NodeWarnings {
 export interface ClusterWarningList {
   /** The agents that have warnings. */
   readonly nodes: readonly NodeWarnings[];
-  /** The agents that report no warnings, because they run Consul or an earlier release. */
+  /** The agents that report no warnings, because they run Consul. */
   readonly unsupported: readonly string[];
   /** The agents that have had no time to report, because the server has just started or joined. */
   readonly pending: readonly string[];

@@ -51,8 +51,6 @@ export interface ServerSelfReport {
   readonly isLeaving: boolean;
   /** Other servers leave it out. */
   readonly isReadReplica?: true;
-  /** The server refuses a forwarded write that names another term. 1.0.0-rc.2 leaves it out. */
-  readonly checksWriteTerm?: true;
 }
 
 /** Sends the handshake, and returns the answer. Rejects unless the server `to` gives it. */
@@ -110,7 +108,6 @@ function reportOf(value: unknown): ServerSelfReport | undefined {
     keptIndex,
     isLeaving: isLeaving === true,
     ...(fields["isReadReplica"] === true && { isReadReplica: true }),
-    ...(fields["checksWriteTerm"] === true && { checksWriteTerm: true }),
   };
 }
 

@@ -1,19 +1,14 @@
 /** The Secrets that the chart's Job makes. The tests of a suite share one release. */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { after, before, describe, it } from "node:test";
 import { Page } from "../support/listings.ts";
-import { missingOldRelease } from "../support/old-release.ts";
 import { enterOwnNetwork } from "../support/own-network.ts";
-import { root, temporaryFolder } from "../support/system.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { Cluster, missingForPods } from "./pods/pods.ts";
 import { chartPath, Release } from "./release.ts";
 
 enterOwnNetwork();
 
-/** The last commit whose chart rendered its Secrets, and so had them in Helm's records. */
-const oldChartCommit = "d78939e4e4083cbd7da5cf568dbf68161dd6c35e";
 let cluster: Cluster;
 
 const step = (name: string, act: () => Promise<void>) => it(name, () => cluster.dumpOnFailure(act));
@@ -137,29 +132,4 @@ describe("the Secrets of the Helm chart", { skip: missingForPods() }, () => {
       await assertJobRefuses("kept", "client.enabled=true", /would not fit consul-client-certificate/);
     });
   });
-
-  it(
-    "an upgrade from the chart that rendered its Secrets keeps them, and uses their CA",
-    { skip: missingOldRelease(oldChartCommit) },
-    () =>
-      cluster.dumpOnFailure(async () => {
-        const release = new Release(cluster, "old");
-        const oldChart = temporaryFolder();
-        execFileSync("tar", ["-xC", oldChart], {
-          input: execFileSync("git", ["archive", `${oldChartCommit}:scripts/chart`], { cwd: root }),
-        });
-        const helm = (...args: readonly string[]) => cluster.plane.helm(...args, "--namespace=old", "--wait", "--wait-for-jobs");
-        await release.createNamespace();
-        await helm("install", "consul", oldChart, "--set=server.replicas=1");
-        const made = await release.secrets();
-        await release.request("PUT", "/v1/kv/motto", { body: "onward" });
-        await assert.rejects(helm("upgrade", "consul", chartPath, "--reuse-values"), /Use --reset-then-reuse-values/);
-        await helm("upgrade", "consul", chartPath, "--reset-then-reuse-values", "--set=client.enabled=true");
-        await release.until<unknown[]>("/v1/health/node/consul-client-node-1", ({ length }) => length === 1);
-        await release.until("/v1/kv/motto");
-        await helm("rollback", "consul", "1");
-        const current = await release.secrets();
-        assert.deepEqual(current, { ...current, ...made });
-      }),
-  );
 });

@@ -97,7 +97,6 @@ describe("a data directory", () => {
       `data format ${dataFormat + 1} by Proconsul 99.0.0\nmore\n`,
       /Proconsul 99.0.0 wrote it in format .* Install 99.0.0 or later/,
     ],
-    ["of an unreleased build", "format 1 by Proconsul 0.1.0\n", /an unreleased build .*consul snapshot save/],
     ["with a corrupt version file", "form", /its file proconsul.version is corrupt/],
   ] as const) {
     it(`a server rejects a data directory ${kind} with an explanation, and leaves it unchanged`, async () => {

@@ -204,18 +204,18 @@ describe("the warnings of other agents", () => {
       assert.equal(await hasTrouble("c1", servers[0]), false);
     });
 
-  simulated("members of Consul and rc.2 are listed as unsupported, and such a server is not called", async (cluster) => {
+  simulated("agents of Consul are listed as unsupported, and such a server is not called", async (cluster) => {
     const { servers, c1 } = cluster;
     await forge(cluster, [...servers, c1], memberAnnouncement("consul-client", 101, { role: "node" }));
     assert.deepEqual((await listAt(c1)).unsupported, ["consul-client"]);
     assert.deepEqual((await listAt(c1)).unknown, []);
 
-    await forge(cluster, [...servers, c1], memberAnnouncement("rc2", 102, { role: "consul", port: "8300", proconsul: "rc.2" }));
+    await forge(cluster, [...servers, c1], memberAnnouncement("consul-server", 102, { role: "consul", port: "8300" }));
     const atServer = await listAt(servers[0]);
     const atClient = await listAt(c1);
-    assert.deepEqual([atServer.unsupported, atServer.unknown], [["consul-client", "rc2"], []]);
+    assert.deepEqual([atServer.unsupported, atServer.unknown], [["consul-client", "consul-server"], []]);
     assert.deepEqual(atClient.unknown, ["c2", "s1", "s2", "s3"]);
-    assert.match(atClient.error, /Some servers run Consul or an earlier release/);
+    assert.match(atClient.error, /The servers run Consul/);
   });
 
   simulated("a forged report counts only for a known member, has no text of its own, and expires", async (cluster) => {

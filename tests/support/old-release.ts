@@ -4,16 +4,16 @@ import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type RunningAgent, root, temporaryFolder } from "./program.ts";
 
-/** The last release: 1.0.0-rc.2. */
-const oldCommit = "aedc6be6cfc6b845bbb22092f57442d6059abccb";
+/** The last release: 1.0.0-rc.3. */
+const oldCommit = "98bfe13cee6d671829f1f2645e222392a6565725";
 
 /** Added to the old version, because both builds have the same one until the next release. */
 const buildMetadata = `+${oldCommit.slice(0, 8)}`;
 
 /** The reason to skip a test that needs the old release, or false. */
-export function missingOldRelease(commit = oldCommit): string | false {
-  if (spawnSync("git", ["cat-file", "-e", `${commit}^{tree}`], { cwd: root }).status === 0) return false;
-  const reason = `the old release is built from commit ${commit}, which is missing here. Use a full clone, or git fetch --unshallow`;
+export function missingOldRelease(): string | false {
+  if (spawnSync("git", ["cat-file", "-e", `${oldCommit}^{tree}`], { cwd: root }).status === 0) return false;
+  const reason = `the old release is built from commit ${oldCommit}, which is missing here. Use a full clone, or git fetch --unshallow`;
   console.log(`SKIPPED: ${reason}`);
   return reason;
 }

@@ -13,12 +13,10 @@
  * is never removed, because two processes could then lock two files of the same name. A local disk
  * goes without it, because Node needs an optional library for the lock, which costs 4 MB.
  *
- * The holder then writes the file proconsul.lock, which names it in error messages, and keeps out
- * release 1.0.0-rc.1:
+ * The holder then writes the file proconsul.lock, which names it in error messages:
  *
- *   PROCESS-ID BOOT:TICKS NAMESPACE SOCKET LOCKED-FILE        "-" stands for a missing field
+ *   PROCESS-ID - - SOCKET LOCKED-FILE        "-" stands for a missing or unused field
  */
-import { readlinkSync } from "node:fs";
 import { join } from "node:path";
 import { AgentError } from "../../../core/errors/errors.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
@@ -26,9 +24,7 @@ import { directoryInUseCause } from "../../../core/ports/storage.ts";
 import type { Millis } from "../../../core/types/ids.ts";
 import { utf8 } from "../../../core/values/bytes.ts";
 import { isDiskFailure } from "../../shared/storage/directory.ts";
-import { bootId } from "../system/boot-id.ts";
 import { errnoOf, goErrorText } from "../system/go-errors.ts";
-import { ifReadable, isGranted } from "../system/permissions.ts";
 import { type FileLock, isOnLocalDisk, tryLockFile } from "./file-lock.ts";
 import { type FileSystem, openRegularFile, storageFailed, withFileHandle } from "./file-system.ts";
 import { isLivenessSocketName, type LivenessSocket, type LivenessSockets, withLivenessSockets } from "./liveness-socket.ts";
@@ -64,12 +60,9 @@ interface DataDirectory {
 /** The fields of the lock file. */
 interface Holder {
   readonly pid: string;
-  readonly start: string;
-  readonly namespace: string;
   readonly socket: string;
+  /** False if the holder saw a local disk. */
   readonly hasFileLock: boolean;
-  /** True if the holder did not take the file lock. False for release 1.0.0-rc.1. */
-  readonly sawLocalDisk: boolean;
 }
 
 /** The locks that this process has taken so far. */
@@ -168,7 +161,7 @@ async function takeFileLock(
   const { directory, fileSystem } = target;
   const isLocal = await isOnLocalDisk(fileSystem, directory);
   // Through NFS or FUSE, the socket of a living holder refuses connections, too.
-  if (isLocal === false && holder?.sawLocalDisk === true && dead.includes(holder.socket))
+  if (isLocal === false && holder?.hasFileLock === false && dead.includes(holder.socket))
     return cannotTell(target, `${lockName} names process ${holder.pid}, which saw a local disk here. ${removalHint}`);
   if (!hasFlockFile && !isLocal && holder?.hasFileLock === true)
     return cannotTell(target, `${fileLockName} was deleted, and ${lockName} names process ${holder.pid}. ${removalHint}`);
@@ -212,8 +205,6 @@ async function readLockState(target: DataDirectory, own?: LivenessSocket): Promi
     else if (liveness.kind === "alive" && name === holder?.socket) conflict = inUse(target, `process ${holder.pid}`);
     else if (liveness.kind === "alive") conflict ??= inUse(target, "another process");
   }
-  if (holder?.socket === "-" && !holder.hasFileLock && !(await hasEnded(holder)))
-    conflict ??= cannotTell(target, `${lockName} names process ${holder.pid} of an earlier release. ${removalHint}`);
   return { holder, hasFlockFile: entries.includes(fileLockName), dead, contenders, conflict };
 }
 
@@ -232,7 +223,7 @@ async function claim(target: DataDirectory, own: OwnLocks, { holder, dead }: Loc
     // The kernel holds the lock, so the file can be skipped on a full disk.
     if (isDiskFailure(storageFailed("write", error))) return true;
     if (errnoOf(error) !== "EEXIST") throw error;
-    // Either the old file could not be removed, or release 1.0.0-rc.1 has started just now.
+    // The old file could not be removed.
     return (await readLockState(target, own.socket)).conflict === undefined;
   }
   return true;
@@ -248,28 +239,13 @@ async function readHolder({ directory, fileSystem }: DataDirectory): Promise<Hol
     return await withFileHandle(await openRegularFile(fileSystem, join(directory, lockName), "read"), async (file) => {
       const { buffer, bytesRead } = await file.read(Buffer.alloc(contentBytesMax), 0, contentBytesMax, 0);
       const fields = buffer.toString("latin1", 0, bytesRead).trim().split(" ");
-      const [pid = "", start = "", namespace = "", socket = "", lockedFile] = fields;
-      return { pid, start, namespace, socket, hasFileLock: lockedFile === fileLockName, sawLocalDisk: lockedFile === "-" };
+      const pid = fields[0] ?? "";
+      const socket = fields[3] ?? "";
+      return { pid, socket, hasFileLock: fields[4] === fileLockName };
     });
   } catch (error) {
     if (errnoOf(error) === "ENOENT") return undefined;
     throw error;
-  }
-}
-
-/**
- * Release 1.0.0-rc.1 had no socket on Windows and at long paths. Such a holder has certainly exited
- * if the machine has rebooted, or if no other process of its namespace has its ID.
- */
-async function hasEnded({ pid, start, namespace }: Holder): Promise<boolean> {
-  const boot = await bootId();
-  if (boot !== undefined && start !== "-" && !start.startsWith(boot)) return true;
-  if (namespace !== (ifReadable("/proc/self/ns/pid", (path) => readlinkSync(path)) ?? "-")) return false;
-  try {
-    if (isGranted({ name: "run" })) process.kill(Number(pid), 0);
-    return Number(pid) === process.pid;
-  } catch (error) {
-    return errnoOf(error) !== "EPERM";
   }
 }
 

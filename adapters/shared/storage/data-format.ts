@@ -18,13 +18,10 @@ import { dataFormat, proconsulVersion } from "../../../core/version.ts";
  */
 export const dataFormatFile = "proconsul.version";
 
-const restoreAdvice =
-  'run "consul snapshot save" with that build, start all agents with empty directories, and run "consul snapshot restore"';
-
 /**
  * Marks the directory at `path` with this release's format. Writes nothing if it is already marked.
- * Rejects with `storage-failed` if it has a later format or that of an unreleased build, or if the
- * version file is corrupt. `hasLog` tells whether the directory holds a Raft log of Proconsul.
+ * Rejects with `storage-failed` if it has a later format, or if the version file is missing or
+ * corrupt. `hasLog` tells whether the directory holds a Raft log of Proconsul.
  */
 export async function checkAndStampDataFormat(
   files: Pick<FileStore, "get" | "put">,
@@ -36,13 +33,8 @@ export async function checkAndStampDataFormat(
   const content = await files.get(dataFormatFile);
   // New directories and Consul's directories have no version file, but no Proconsul log either.
   if (content === undefined && (await hasLog()))
-    throw formatError(
-      `it has a log, but no file ${dataFormatFile}. Put that file back. If an unreleased build wrote the log, ${restoreAdvice}`,
-    );
+    throw formatError(`it has a log, but no file ${dataFormatFile}. Put that file back`);
   if (content !== undefined) {
-    // Unreleased builds numbered their formats from 1, too, but began the line differently.
-    if (/^format \d/.test(text(content)))
-      throw formatError(`an unreleased build of Proconsul wrote it. To keep its data, ${restoreAdvice}`);
     const [, format, release] = /^data format (\d{1,9}) by Proconsul ([\w.+-]{1,64})\n/.exec(text(content)) ?? [];
     if (format === undefined)
       throw formatError(`its file ${dataFormatFile} is corrupt. Copy it from another agent of the release that ran here last`);

@@ -7,8 +7,8 @@
  * Nothing is gossiped, and nothing is written to Raft. A member tag would reach every agent, but
  * each change of it costs every member a dozen packets, and competes with the news of failures.
  *
- * Invariants: a cause leaves its agent only for a token with `agent:read` · agents of Consul and of
- * earlier releases get no report and no call.
+ * Invariants: a cause leaves its agent only for a token with `agent:read` · agents of Consul get
+ * no report and no call.
  *
  *   report.ts         what a report contains       report-sender.ts  when it is sent, and to whom
  *   report-table.ts   how a server keeps reports   wire.ts           the two RPC methods
@@ -212,7 +212,7 @@ export class ClusterWarnings implements ClusterWarningsApi {
     if (token === undefined) throw rejected("The servers were not asked, because the recovery token works only at this agent");
     // The call may go to any server, and one that lacks the method would log an error.
     if (!servers.every(reportsWarnings))
-      throw rejected("Some servers run Consul or an earlier release, so only upgraded servers can list the warnings of others");
+      throw rejected("The servers run Consul, which does not collect the warnings of other agents");
 
     const cancel = new CancelSource();
     const reply = role.rpc.call(listCall, { token, consistency: "stale", cancel });

@@ -34,7 +34,7 @@ import { rebootCleanupFailing } from "../../warnings/configuration.ts";
 import type { WarningSink } from "../../warnings/warnings.ts";
 
 const fileName = "boot-id";
-/** Stands for the boot before that of a new data directory. Only 1.0.0-rc.2 has stored it. */
+/** Stands for the boot before that of a new data directory. */
 const noBoot = "none";
 /** The contents of the file for a system that has no boot ID. */
 const unknownBoot = "unknown";
@@ -93,8 +93,8 @@ export class Reboot {
   }
 
   /**
-   * The boot during which an agent last used this data directory. Consul and release 1.0.0-rc.1
-   * save no boot ID, so after them it is unknown, even if a file is left from before.
+   * The boot during which an agent last used this data directory. Consul saves no boot ID, so after
+   * Consul it is unknown, even if a file is left from before.
    */
   async #lastBoot(saved: string | undefined): Promise<string> {
     // Gossip reports a file that cannot be read.

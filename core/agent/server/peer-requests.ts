@@ -26,8 +26,8 @@ import { asNodeIdList, asNonNegativeInteger } from "../../values/ids.ts";
 
 export type ServerRequest =
   /**
-   * Writes an encoded command of the catalog. The answer is its {@link WireResult}. With `term`,
-   * a leader of any other term refuses it.
+   * Writes an encoded command of the catalog. The answer is its `CommandResult`. With `term`, a
+   * leader of any other term refuses it.
    */
   | { readonly kind: "write"; readonly command: Bytes; readonly term?: Term }
   /**
@@ -52,14 +52,8 @@ export type ServerRequest =
   /** A message with which servers bootstrap a cluster. Only core/agent/bootstrap reads it. */
   | { readonly kind: "bootstrap"; readonly message: unknown };
 
-/** Servers of 1.0.0-rc.1 know the result of a conditional command only in this form. */
-type WireResult = Exclude<CommandResult, { readonly kind: "conditional" }> | { readonly kind: "took"; readonly effect: boolean };
-
-/** Passes on every other response, such as that to an early piece of a command. */
-export function toWireResult(response: unknown): unknown {
-  const result = response as CommandResult | null | undefined;
-  return result?.kind === "conditional" ? ({ kind: "took", effect: result.isApplied } satisfies WireResult) : response;
-}
+/** A leader of 1.0.0-rc.3 sends the result of a conditional command as "took". */
+type WireResult = CommandResult | { readonly kind: "took"; readonly effect: boolean };
 
 export function fromWireResult(response: unknown): CommandResult {
   const result = response as WireResult;

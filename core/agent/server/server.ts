@@ -374,7 +374,6 @@ class Server implements Role {
       lastIndex: isLoaded ? lastIndex : 0,
       keptIndex,
       isLeaving: this.#isLeaving,
-      checksWriteTerm: true,
       ...(this.#options.config.readReplica && { isReadReplica: true }),
     };
   }

@@ -56,7 +56,7 @@ import {
 import type { LagMonitor } from "./lag.ts";
 import { WriteReceiver, WriteSender } from "./large-writes.ts";
 import type { MemoryBudget } from "./memory-budget.ts";
-import { fromWireResult, type PeerRequests, type ServerRequest, toWireResult } from "./peer-requests.ts";
+import { fromWireResult, type PeerRequests, type ServerRequest } from "./peer-requests.ts";
 import { encodeCommand } from "./raft/fsm.ts";
 import { type RaftNode, restoreKinds } from "./raft/raft-node.ts";
 import type { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
@@ -298,7 +298,7 @@ export class ServerStore implements StoreApi {
   }
 
   #writeAt(leader: NodeId, data: Bytes): Promise<CommandResult> {
-    const position = this.#options.raft.positionOfWrite(leader, data);
+    const position = this.#options.raft.positionOfWrite(data);
     const send = () => this.#sender.send(leader, data, writeTimeout, position?.term).then(fromWireResult);
     return this.#forwarder.sendToLeader(leader, false, send, position);
   }
@@ -334,12 +334,12 @@ export class ServerStore implements StoreApi {
     if (!this.#options.raft.isLeader()) throw noLeader();
     switch (request.kind) {
       case "writePiece":
-        return toWireResult(await this.#receiver.take(from, request));
+        return this.#receiver.take(from, request);
       case "write":
         // Reject a write from an earlier term: its sender may already have resent it to another
         // leader.
         if (request.term !== undefined && request.term !== this.#options.raft.term) throw noLeader();
-        return toWireResult(await this.#proposeStamped(request.command, from));
+        return this.#proposeStamped(request.command, from);
       case "readIndex":
         return request.isForAcls === true ? this.#readBarrier.aclIndex() : this.#readBarrier.readIndex(request.consistent);
       case "renewSession":

@@ -1,8 +1,5 @@
 {{- /* The rules that relate several values, or a value and the cluster. values.schema.json has the others. */ -}}
 {{- $name := include "proconsul.name" . }}
-{{- if not .Values.externalServers }}
-  {{- fail "The defaults of this version of the chart are missing. Use --reset-then-reuse-values instead of --reuse-values" }}
-{{- end }}
 {{- if eq (toString .Values.enabled) "false" }}
   {{- fail "enabled: false has no effect here. Add `condition: NAME.enabled` to this dependency in the Chart.yaml of its parent" }}
 {{- end }}

@@ -127,7 +127,6 @@ async function checkMove(directory: DataDirectory, move: MigrationOptions, curre
     if (!reasons.some(Boolean))
       printLine(context, `Checked ${path}/${name}: the snapshot contains every acknowledged write in this log`);
   }
-  reasons.push(checkRelease(move));
   return { reasons: [...reasons, await checkSpace(directory, move)], address, datacenter };
 }
 
@@ -143,12 +142,6 @@ function isMoveBackOfSeveralVoters({ to, snapshot }: MigrationOptions): boolean 
 function checkLaterFiles(move: MigrationOptions): string | undefined {
   if (!isMoveBackOfSeveralVoters(move)) return undefined;
   return "If another server is prepared with a newer snapshot than this one, that server can also lose writes that are made after the migration. Use -force only if you prepare every server with this same file";
-}
-
-/** Servers that 1.0.0-rc.1 prepared start at term 1, so this one would win an election. */
-function checkRelease(move: MigrationOptions): string | undefined {
-  if (!isMoveBackOfSeveralVoters(move) || move.snapshot.meta.release !== "1.0.0-rc.1") return undefined;
-  return "This cluster ran Proconsul 1.0.0-rc.1. If you prepared another server with that release, Consul can elect this server as its leader and lose all writes since the migration. If Consul is already running, move this server's data directory aside and start it as a new server instead. Use -force only if you prepare every server with the release that you are running now";
 }
 
 /**

@@ -118,7 +118,7 @@ const memberWarnings = object({
     ),
     "The live agents that have warnings, by name.",
   ],
-  Unsupported: [list(string), "The live agents that report no warnings, because they run Consul or Proconsul 1.0.0-rc.2."],
+  Unsupported: [list(string), "The live agents that report no warnings, because they run Consul."],
   Pending: [list(string), "The live agents whose warnings are not known yet, because the server has just started or joined."],
   Unknown: [list(string), "The live agents whose warnings could not be read."],
   Error: [string, "Why the warnings of `Unknown` could not be read. Otherwise empty."],

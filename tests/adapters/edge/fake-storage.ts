@@ -23,8 +23,6 @@ export class FakeStorage implements Storage {
   deadlineWrites = 0;
   /** While this is true, writes of the checkpoint fail. */
   isFull = false;
-  /** The table `alarms` of 1.0.0-rc.2. */
-  oldAlarms: Map<string, string> | undefined;
   #deadlines = new Map<string, string>();
   #checkpoint: string | undefined;
   #cells: Cell[] = [];
@@ -45,20 +43,13 @@ export class FakeStorage implements Storage {
 
   readonly #statements: Record<string, (...values: never[]) => unknown> = {
     "CREATE TABLE": () => {},
-    "SELECT name FROM sqlite_master": () => (this.oldAlarms === undefined ? [] : [{ name: "alarms" }]),
-    "DROP TABLE alarms": () => {
-      this.oldAlarms = undefined;
-    },
+    "SELECT name FROM sqlite_master": () => [],
     "SELECT name, item FROM deadlines": () => [...this.#deadlines].map(([name, item]) => ({ name, item })),
-    "INSERT INTO deadlines SELECT": () => {
-      this.#deadlines = new Map([...this.#deadlines, ...(this.oldAlarms ?? assert.fail("no such table"))]);
-    },
     "INSERT INTO deadlines": (name: string, item: string) => {
       this.deadlineWrites++;
       this.#deadlines.set(name, item);
     },
     "DELETE FROM deadlines WHERE": (name: string) => this.#deadlines.delete(name),
-    "DELETE FROM deadlines": () => this.#deadlines.clear(),
     "SELECT content FROM checkpoint": () => (this.#checkpoint === undefined ? [] : [{ content: this.#checkpoint }]),
     "INSERT INTO checkpoint": (content: string) => {
       assert.ok(!this.isFull && content.length <= rowBytesMax, "SQLITE_FULL");

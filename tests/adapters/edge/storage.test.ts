@@ -94,15 +94,6 @@ describe("SqlAlarms", () => {
     });
     assert.deepEqual(stored(), [100, 50, undefined]);
   });
-
-  it("SqlAlarms replaces its rows and its checkpoint with the table of 1.0.0-rc.2, once", () => {
-    const { storage, alarms, stored } = alarmsWith("kept", "gone");
-    alarms.set("kept", { due: 200 }, 200);
-    storage.oldAlarms = new Map([["kept", '{"due":7}']]);
-    assert.deepEqual(stored(), [7, undefined]);
-    new SqlAlarms(storage).set("kept", { due: 9 });
-    assert.deepEqual(stored(), [9, undefined]);
-  });
 });
 
 describe("createSqlStore", () => {

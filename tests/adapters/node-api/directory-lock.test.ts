@@ -5,7 +5,7 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:fs";
-import { link, mkdir, mkdtemp, readdir, readlink, rm, symlink, writeFile } from "node:fs/promises";
+import { link, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -20,7 +20,6 @@ import {
 import { type FileSystem, nodeFileSystem } from "../../../adapters/node-api/storage/file-system.ts";
 import { NodeFileStore } from "../../../adapters/node-api/storage/files.ts";
 import { withLivenessSockets } from "../../../adapters/node-api/storage/liveness-socket.ts";
-import { bootId } from "../../../adapters/node-api/system/boot-id.ts";
 import { createClock } from "../../../adapters/node-api/system/clock.ts";
 import { text, utf8 } from "../../../core/values/bytes.ts";
 import { assert, describe, it, itExceptOn } from "../../support/harness.ts";
@@ -146,22 +145,6 @@ describe("the lock of a data directory", () => {
         assert.deepEqual(await readdir(directory), [deadName]);
       }),
   );
-
-  it("lockDirectory takes over a lock of 1.0.0-rc.1 that has no socket only if its process has certainly ended", () =>
-    inTemporary(async (directory) => {
-      const namespace = await readlink("/proc/self/ns/pid").catch(() => "-");
-      const boot = await bootId();
-      const start = boot === undefined ? "-" : `${boot}:1`;
-      for (const holder of [`${process.ppid} ${start} ${namespace}`, `999999999 ${start} pid:[1]`]) {
-        await writeFile(join(directory, lockName), `${holder} -\n`);
-        await assert.rejects(take(directory), /Cannot tell whether .* of an earlier release.* remove that file/);
-      }
-      const ofEarlierBoot = boot === undefined ? [] : [`${process.ppid} another-boot:1 pid:[1]`];
-      for (const holder of [`999999999 ${start} ${namespace}`, `${process.pid} ${start} ${namespace}`, ...ofEarlierBoot]) {
-        await writeFile(join(directory, lockName), `${holder} -\n`);
-        await (await take(directory)).release();
-      }
-    }));
 
   it("lockDirectory does not delete an unrelated file that a stale lock names as its liveness socket", () =>
     inTemporary(async (directory) => {

@@ -106,9 +106,6 @@ describe("whether a snapshot has every acknowledged write", () => {
       { ...ofConsul(), ...record("raft", { index: 26, start: { term: 2 } }) },
     ],
     ["a lower index in a later term", accepted, { ...ofConsul(), ...record("raft", { index: 26, start: { term: 1 } }) }],
-    ["several voters of 1.0.0-rc.1", /ran Proconsul 1\.0\.0-rc\.1/, ofProconsul(), back({ release: "1.0.0-rc.1" })],
-    ["one voter of 1.0.0-rc.1 with a read replica", accepted, ofProconsul(), back({ release: "1.0.0-rc.1", servers: oneVoter })],
-    ["a snapshot of 1.0.0-rc.1", accepted, ofConsul(), { meta: { release: "1.0.0-rc.1" } }],
   ]);
 
   it("consul migrate in reports a successful comparison only if no check failed", async () => {

@@ -395,16 +395,6 @@ describe("consul migrate back", () => {
     assert.deepEqual([await warns({ servers }), await warns({})], [true, false]);
   });
 
-  it("`consul migrate back` needs -force for several voters of 1.0.0-rc.1, which may have prepared the others", async () => {
-    const servers = [nodeId, "b", "c"].map((id) => ({ id, address: "127.9.0.1:8300", voter: true }));
-    const file = await snapshot({ release: "1.0.0-rc.1", logIndex: 3, servers });
-    const dataDir = await ofProconsul();
-    const refused = await migrate("back", dataDir, file);
-    assert.deepEqual([refused.code, /lose all writes since the migration/.test(refused.output)], [1, true]);
-    assert.equal((await migrate("back", dataDir, file, "-force")).code, 0);
-    assert.equal((await migrate("back", await ofProconsul(), await snapshot({ release: "1.0.0-rc.1", logIndex: 3 }))).code, 0);
-  });
-
   it("`consul migrate back` keeps all digits of a term above 2^32 in Consul's snapshot and log store", async () => {
     const dataDir = await ofProconsul();
     await migrate("back", dataDir, await snapshot({ release: "1", logIndex: 3, index: 5e9, term: 5e12 + 1 }));

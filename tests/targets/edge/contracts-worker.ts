@@ -22,17 +22,14 @@ export class Contracts {
       await alarms.droppingUnclaimed(async () => alarms.get("owned"));
       assert.deepEqual([alarms.get("owned"), alarms.get("orphan")], [{}, undefined]);
     });
-    it("SqlAlarms takes over the table of 1.0.0-rc.2 once, in place of its own rows", () => {
-      new SqlAlarms(storage).set("stale", { due: 1 });
+    it("SqlAlarms refuses the table of a release before 1.0.0-rc.3, and leaves it unchanged", () => {
       storage.sql.exec("CREATE TABLE alarms (name TEXT PRIMARY KEY, due REAL, item TEXT) WITHOUT ROWID");
       storage.sql.exec("INSERT INTO alarms VALUES ('old', 7, ?)", '{"due":7}');
-      new SqlAlarms(storage).set("new", { due: 9 });
 
-      const alarms = new SqlAlarms(storage);
-      assert.deepEqual(
-        ["stale", "old", "new"].map((name) => alarms.get(name)?.due),
-        [undefined, 7, 9],
-      );
+      assert.throws(() => new SqlAlarms(storage), /Run 1\.0\.0-rc\.3 on it first/);
+
+      assert.deepEqual(storage.sql.exec("SELECT name FROM alarms").toArray(), [{ name: "old" }]);
+      storage.sql.exec("DROP TABLE alarms");
     });
     return Response.json(await runWebContracts("workerd", async () => createSqlStore(storage)));
   }

@@ -282,11 +282,11 @@ export class RaftNode {
   }
 
   /**
-   * Where a command can enter the log if it is sent to `leader` now, with the current term.
-   * Undefined if that leader would not check the term.
+   * Where a command can enter the log if it is sent to the leader now, with the current term.
+   * Undefined for a command that is sent in pieces, which carry no term.
    */
-  positionOfWrite(leader: NodeId, command: Bytes): WritePosition | undefined {
-    if (command.length > unsplitBytesMax || this.#options.peers.reportOf(leader)?.checksWriteTerm !== true) return undefined;
+  positionOfWrite(command: Bytes): WritePosition | undefined {
+    if (command.length > unsplitBytesMax) return undefined;
     const { term } = this;
     // The leader has appended the entries of its term that are here before it gets the command.
     return { term, after: this.lastTerm === term ? this.lastIndex : this.commitIndex };

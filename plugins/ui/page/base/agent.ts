@@ -19,7 +19,7 @@ interface Self {
   };
   readonly Stats?: { readonly build?: { readonly proconsul?: string }; readonly serf_lan?: { readonly encrypted?: string } };
   readonly Member?: { readonly Addr: string; readonly Port: number };
-  /** Consul 1.8 and Proconsul 1.0.0-rc.2 have the files at the top, instead of under `TLS`. */
+  /** Consul 1.8 has the files at the top, instead of under `TLS`. */
   readonly DebugConfig?: TlsFiles & {
     readonly TLS?: { readonly InternalRPC?: TlsFiles };
     readonly ConnectEnabled?: boolean;

@@ -274,10 +274,10 @@ describe("a write that reaches the leader through another server", () => {
     assert.deepEqual(proposed, []);
   });
 
-  it("the leader answers a forwarded check-and-set in the form that servers of 1.0.0-rc.1 read", async () => {
+  it("the leader returns the result of a forwarded check-and-set, whether it arrives whole or in pieces", async () => {
     const store = leaderWith(new VirtualClock(), []);
     const response = await store.serve({ kind: "write", command: encode({ kind: "kv", op, now: 0 }) }, "follower");
-    assert.deepEqual(response, { kind: "took", effect: true });
+    assert.deepEqual(response, { kind: "conditional", isApplied: true });
     const large = encode({ kind: "kv", op: { ...op, value: new Uint8Array(unsplitBytesMax) }, now: 0 });
     const responses: unknown[] = [];
     for (const [number, piece] of splitIntoPieces(large).entries())
@@ -503,7 +503,7 @@ describe("a follower whose leader is deposed", () => {
     const write = follower.store.write(barrier);
     await settle();
     depose(follower, "successor");
-    respond({ kind: "took", effect: true });
+    respond({ kind: "conditional", isApplied: true });
     assert.deepEqual(await write, { kind: "conditional", isApplied: true });
     await settle();
     assert.equal(follower.clock.pending, 0);
