@@ -12,6 +12,7 @@
  * A peer is verified once it has shown a certificate, the gossip key or a valid token. Addresses
  * prove nothing, because one attacker can have a whole network of them.
  */
+import type { AccountOwner, ConnectionAccount, ConnectionAccounts } from "../ports/connection-account.ts";
 import type { Bytes } from "../values/bytes.ts";
 import { networksOf } from "./client-network.ts";
 
@@ -40,33 +41,6 @@ export const bufferOverheadBytes = 512;
 /** A runtime keeps reading from a paused socket until its own buffer is full. */
 export const pausedSocketBytes = 131_072;
 
-/** The memory that one connection holds. All of it is released when the connection closes. */
-export interface ConnectionAccount {
-  /**
-   * Reserves memory if there is room. Returns false, and reserves nothing, if there is none.
-   * `isAllocated` means that the memory is already in use, so a refusal turns all of it into
-   * garbage.
-   */
-  take(length: number, isAllocated?: boolean): boolean;
-  /**
-   * Accounts for memory that is already in use. If there is no room, this connection may be closed.
-   */
-  charge(length: number): void;
-  /** Releases memory that was taken or charged. */
-  give(length: number): void;
-  /** Like `take`, but counts `bytes` only once for all holders. Must be followed by `release`. */
-  hold(bytes: Bytes): boolean;
-  release(bytes: Bytes): void;
-  /** Marks the peer as having presented a valid credential, for the rest of the connection. */
-  verify(): void;
-  readonly isVerified: boolean;
-  /**
-   * Calls `listener` in a microtask after the connection has closed. Its memory then counts as
-   * free, so all work that holds some of it must stop, even if it is not reading.
-   */
-  onClose(listener: () => void): void;
-}
-
 /** For connections that this process has opened, or that use no sockets. */
 export const unlimitedAccount: ConnectionAccount = {
   take: () => true,
@@ -89,25 +63,10 @@ export function replaceCharge(account: ConnectionAccount, bytes: { readonly befo
   account.charge(bytes.after);
 }
 
-export interface AccountOwner {
-  /** The name of the listener. */
-  readonly port: string;
-  readonly host: string;
-  /** Must close the connection. Its account is closed already. */
-  readonly evict: () => void;
-  /** The memory that the listener's settings allow one address, if they specify any. */
-  readonly configuredBytes?: number;
-  /**
-   * Called when memory is refused, because the budget is full or an unverified address has reached
-   * its limit.
-   */
-  readonly onRefused?: (limit: "memory" | "unverified") => void;
-}
-
 /** Called for each request for memory, with the number of bytes that will become garbage. */
 export type DemandListener = (length: number, isFull: boolean) => void;
 
-export class ConnectionBudget {
+export class ConnectionBudget implements ConnectionAccounts {
   readonly #root = new Usage(undefined, undefined);
   readonly #bytesMax: number;
   readonly #onDemand: DemandListener;
@@ -121,15 +80,10 @@ export class ConnectionBudget {
     return this.#root.bytes;
   }
 
-  /** Reports memory outside this budget that will become garbage, such as a server's response. */
   noteGarbage(length: number): void {
     this.#onDemand(length, false);
   }
 
-  /**
-   * Opens an account with `length` bytes for a new connection. Returns undefined if there is no
-   * room. Otherwise the caller must close the account.
-   */
   open(owner: AccountOwner, length: number): Account | undefined {
     const account = new Account(this.#root, this.#bytesMax, this.#onDemand, owner);
     if (account.take(length)) return account;

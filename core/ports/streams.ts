@@ -1,7 +1,7 @@
-import type { ConnectionAccount, ConnectionBudget } from "../limits/connection-budget.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import type { Bytes } from "../values/bytes.ts";
+import type { ConnectionAccount, ConnectionAccounts } from "./connection-account.ts";
 import type { Address } from "./net.ts";
 
 /** Opens and accepts TCP connections. */
@@ -32,7 +32,7 @@ export interface Streams {
   /**
    * @unstable The memory budget of all listeners. Each accepted connection has an account in it.
    */
-  readonly budget?: () => ConnectionBudget;
+  readonly budget?: () => ConnectionAccounts;
   /**
    * @unstable Accounts for file descriptors that `owner` is about to open. Returns a function that
    * releases them and must be called once, or undefined if the owner has used up its share.

@@ -13,7 +13,7 @@ import { Fields } from "../codec/fields.ts";
 import { type Encodable, Encoded, Malformed } from "../codec/msgpack.ts";
 import { ValueReader } from "../codec/value-stream.ts";
 import { AgentError, hasErrorCode, messageOf, rejected } from "../errors/errors.ts";
-import { type ConnectionAccount, replaceCharge, unlimitedAccount } from "../limits/connection-budget.ts";
+import { replaceCharge, unlimitedAccount } from "../limits/connection-budget.ts";
 import { descriptorsRemedy } from "../limits/descriptors.ts";
 import { FairSemaphore } from "../limits/fair-semaphore.ts";
 import { handshakeOf, meteredHandshake } from "../limits/metered-handshake.ts";
@@ -28,6 +28,7 @@ import {
   unauthenticatedSlotsOf,
 } from "../limits/unauthenticated.ts";
 import { type Clock, pauseAwareClock } from "../ports/clock.ts";
+import type { ConnectionAccount } from "../ports/connection-account.ts";
 import { type Address, formatAddress } from "../ports/net.ts";
 import type { ByteStream, PeerCertificate, SecureStream, StreamListener, Streams } from "../ports/streams.ts";
 import { type Counter, type Logger, type Metrics, noMetrics } from "../ports/telemetry.ts";

@@ -10,7 +10,6 @@
  * built-in plugins. docs/guides/troubleshooting.md has an entry for each code, and
  * plugins/ui/page/catalog/warnings-zh.ts has its translation.
  */
-import type { Clock } from "../ports/clock.ts";
 import type { EpochMillis, Millis } from "../types/ids.ts";
 import { oneLine } from "../values/one-line.ts";
 
@@ -91,12 +90,18 @@ interface RaisedWarning {
   readonly cause: string;
 }
 
+/** The part of the port `Clock` that the list needs. The ports import this folder. */
+interface TimeSource {
+  monotonic(): Millis;
+  wall(): EpochMillis;
+}
+
 export class Warnings implements WarningSink {
-  readonly #clock: Pick<Clock, "monotonic" | "wall">;
+  readonly #clock: TimeSource;
   /** Keyed by code, and then by subject. */
   readonly #raised = new Map<string, Map<string, RaisedWarning>>();
 
-  constructor(clock: Pick<Clock, "monotonic" | "wall">) {
+  constructor(clock: TimeSource) {
     this.#clock = clock;
   }
 

@@ -2,10 +2,10 @@
 
 import type { AgentApi } from "../../core/api/agent.ts";
 import { messageOf } from "../../core/errors/errors.ts";
-import type { ConnectionBudget } from "../../core/limits/connection-budget.ts";
 import { FairSemaphore } from "../../core/limits/fair-semaphore.ts";
 import { RefusalLog } from "../../core/limits/refusal-log.ts";
 import { isRequestLimitError } from "../../core/limits/request-limit-errors.ts";
+import type { ConnectionAccounts } from "../../core/ports/connection-account.ts";
 import type { Clock, Logger, Metrics } from "../../core/ports/mod.ts";
 import type { Bytes } from "../../core/values/bytes.ts";
 import type { WarningSink } from "../../core/warnings/warnings.ts";
@@ -50,7 +50,7 @@ export interface DnsServerOptions {
   readonly metrics: Metrics;
   readonly lookup: Lookup;
   readonly recursors: Recursors;
-  readonly budget?: ConnectionBudget | undefined;
+  readonly budget?: ConnectionAccounts | undefined;
   /** Longer answers over UDP are truncated, because the system would drop them. */
   readonly udpBytesMax?: number | undefined;
 }

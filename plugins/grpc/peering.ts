@@ -6,6 +6,7 @@
 import type { Caller } from "../../core/acl/acl.ts";
 import { type AclApi, untilPermissionsChange } from "../../core/api/acl.ts";
 import { effectiveWait } from "../../core/api/store.ts";
+import { withJitter } from "../../core/limits/waiters.ts";
 import {
   type AgentApi,
   AgentError,
@@ -18,7 +19,6 @@ import {
 } from "../../core/plugin/mod.ts";
 import type { ServerContext } from "../../core/plugin/rpc.ts";
 import type { Random } from "../../core/ports/mod.ts";
-import { withJitter } from "../../core/time/waiters.ts";
 import { type Call, frameMessage, type GrpcMethodHandler, ok, tokenHeader } from "./grpc.ts";
 import { peeringRequest, trustBundleResponse } from "./messages.ts";
 import { decodeMessage, encodeMessage } from "./protobuf.ts";

@@ -59,7 +59,7 @@ module.exports = {
     rule(
       "the catalog sees no port",
       { path: "^core/catalog/" },
-      { path: "^core/(ports/|time/|limits/(turns|unauthenticated|metered-handshake)[.]ts)" },
+      { path: "^core/(ports/|time/|limits/(turns|unauthenticated|metered-handshake|waiters|backlog-aware-clock)[.]ts)" },
     ),
     rule(
       "runtimes know only ports",

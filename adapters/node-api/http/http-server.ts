@@ -1,10 +1,10 @@
 import type { Server, Socket } from "node:net";
 import { messageOf, unreachable } from "../../../core/errors/errors.ts";
-import type { ConnectionAccount } from "../../../core/limits/connection-budget.ts";
 import { FairSemaphore } from "../../../core/limits/fair-semaphore.ts";
 import { RefusalLog } from "../../../core/limits/refusal-log.ts";
 import { unauthenticatedSlotsOf } from "../../../core/limits/unauthenticated.ts";
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
+import type { ConnectionAccount } from "../../../core/ports/connection-account.ts";
 import type { HttpServeOptions, HttpServer } from "../../../core/ports/http.ts";
 import type { Http2 } from "../../../core/ports/http2.ts";
 import type { Address } from "../../../core/ports/net.ts";

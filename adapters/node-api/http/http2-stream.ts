@@ -2,7 +2,7 @@
 import type { OutgoingHttpHeaders, Http2Stream as RuntimeStream, ServerHttp2Stream } from "node:http2";
 import { unlessCancelled } from "../../../core/errors/cancellation.ts";
 import { AgentError } from "../../../core/errors/errors.ts";
-import type { ConnectionAccount } from "../../../core/limits/connection-budget.ts";
+import type { ConnectionAccount } from "../../../core/ports/connection-account.ts";
 import type { Http2Headers, Http2ServerStream, Http2Stream } from "../../../core/ports/http2.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
 import type { Bytes } from "../../../core/values/bytes.ts";

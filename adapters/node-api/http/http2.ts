@@ -10,14 +10,10 @@
 import type { ClientHttp2Session, Http2Session as NodeSession, ServerHttp2Stream } from "node:http2";
 import type { Duplex } from "node:stream";
 import { AgentError, messageOf } from "../../../core/errors/errors.ts";
-import {
-  bufferOverheadBytes,
-  type ConnectionAccount,
-  replaceCharge,
-  unlimitedAccount,
-} from "../../../core/limits/connection-budget.ts";
+import { bufferOverheadBytes, replaceCharge, unlimitedAccount } from "../../../core/limits/connection-budget.ts";
 import { WorkQueue } from "../../../core/limits/scheduler.ts";
 import { type Clock, pauseAwareClock, runSoon } from "../../../core/ports/clock.ts";
+import type { ConnectionAccount } from "../../../core/ports/connection-account.ts";
 import type { Http2, Http2Client, Http2ServeOptions, Http2Session } from "../../../core/ports/http2.ts";
 import type { ByteStream } from "../../../core/ports/streams.ts";
 import { withTimeout } from "../../../core/time/with-timeout.ts";

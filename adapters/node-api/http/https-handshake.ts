@@ -1,5 +1,4 @@
 import type { Socket } from "node:net";
-import type { ConnectionAccount } from "../../../core/limits/connection-budget.ts";
 import { descriptorsRemedy } from "../../../core/limits/descriptors.ts";
 import { handshakeOf, meteredHandshake } from "../../../core/limits/metered-handshake.ts";
 import type { RefusalLog } from "../../../core/limits/refusal-log.ts";
@@ -12,6 +11,7 @@ import {
   unauthenticatedSlotsOf,
 } from "../../../core/limits/unauthenticated.ts";
 import { type Clock, pauseAwareClock } from "../../../core/ports/clock.ts";
+import type { ConnectionAccount } from "../../../core/ports/connection-account.ts";
 import type { ByteStream, TlsOptions } from "../../../core/ports/streams.ts";
 import { utf8 } from "../../../core/values/bytes.ts";
 import { SocketStream } from "../net/socket-stream.ts";

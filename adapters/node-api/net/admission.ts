@@ -1,7 +1,8 @@
-import type { Account, AccountOwner, ConnectionBudget } from "../../../core/limits/connection-budget.ts";
+import type { Account, ConnectionBudget } from "../../../core/limits/connection-budget.ts";
 import { connectionSlots, descriptorsAssumed, descriptorsRemedy } from "../../../core/limits/descriptors.ts";
 import { FairSemaphore } from "../../../core/limits/fair-semaphore.ts";
 import { memoryRemedy, unlimitedMemory } from "../../../core/limits/memory-shares.ts";
+import type { AccountOwner } from "../../../core/ports/connection-account.ts";
 import type { Memory } from "../../../core/ports/memory.ts";
 import type { ExhaustionRetrier } from "../system/resource-exhaustion.ts";
 

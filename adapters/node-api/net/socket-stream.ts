@@ -1,6 +1,7 @@
 import type { Socket } from "node:net";
 import { AgentError, assert } from "../../../core/errors/errors.ts";
-import { bufferOverheadBytes, type ConnectionAccount, pausedSocketBytes } from "../../../core/limits/connection-budget.ts";
+import { bufferOverheadBytes, pausedSocketBytes } from "../../../core/limits/connection-budget.ts";
+import type { ConnectionAccount } from "../../../core/ports/connection-account.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import type { PeerCertificate, SecureStream } from "../../../core/ports/streams.ts";
 import type { Bytes } from "../../../core/values/bytes.ts";

@@ -11,8 +11,8 @@ import { type BlockingOptions, type CachedResult, effectiveWait, type SharedRead
 import type { QueryKind } from "../../catalog/model/queries.ts";
 import { hasErrorCode, shuttingDown } from "../../errors/errors.ts";
 import type { CacheBudget } from "../../limits/cache-budget.ts";
+import { type Waiter, Waiters, type WaitOptions } from "../../limits/waiters.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
-import { type Waiter, Waiters, type WaitOptions } from "../../time/waiters.ts";
 import type { Millis } from "../../types/ids.ts";
 import { CacheEntries, type CacheKey } from "./entries.ts";
 import { type CacheWatchOptions, watch } from "./watch.ts";

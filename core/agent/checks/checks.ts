@@ -25,11 +25,11 @@
  */
 import type { CheckStatus } from "../../catalog/model/records.ts";
 import { assert, unreachable } from "../../errors/errors.ts";
+import { backlogPollInterval } from "../../limits/backlog-aware-clock.ts";
 import type { Machine } from "../../machine.ts";
 import type { CheckOutcome } from "../../plugin/check-types.ts";
 import { type Random, randomBetween } from "../../ports/random.ts";
 import { Heap, type HeapItem } from "../../structures/heap.ts";
-import { backlogPollInterval } from "../../time/backlog-aware-clock.ts";
 import type { Millis } from "../../types/ids.ts";
 import { ttlExpiredOutput } from "./output.ts";
 import type { CheckTimerState, PersistedStatus } from "./persisted-status.ts";

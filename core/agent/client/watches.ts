@@ -20,9 +20,9 @@
 import { type BlockingOptions, type CachedResult, effectiveWait, type SharedRead } from "../../api/store.ts";
 import type { QueryKind } from "../../catalog/model/queries.ts";
 import { type AgentError, shuttingDown } from "../../errors/errors.ts";
+import { jitterMax, type Waiter, Waiters, type WaitOptions } from "../../limits/waiters.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { CancelSource } from "../../time/cancel-source.ts";
-import { jitterMax, type Waiter, Waiters, type WaitOptions } from "../../time/waiters.ts";
 import type { LogIndex, Millis } from "../../types/ids.ts";
 
 type Request = SharedRead<QueryKind, object>;

@@ -53,8 +53,7 @@ export function reportPending(report: Report, nodes: readonly string[]): void {
 }
 
 function reportGaps(report: Report, { Unsupported, Pending, Unknown, Error: error }: MemberWarnings): void {
-  if (Unsupported.length > 0)
-    report.unchecked.push(`The warnings of ${formatNames(Unsupported)}, because Consul reports none.`);
+  if (Unsupported.length > 0) report.unchecked.push(`The warnings of ${formatNames(Unsupported)}, because Consul reports none.`);
   reportPending(report, Pending);
   if (Unknown.length === 0) return;
 

@@ -1,6 +1,7 @@
-import type { Account, ConnectionAccount } from "../../../../core/limits/connection-budget.ts";
+import type { Account } from "../../../../core/limits/connection-budget.ts";
 import type { FairSemaphore } from "../../../../core/limits/fair-semaphore.ts";
 import type { RefusalLog } from "../../../../core/limits/refusal-log.ts";
+import type { ConnectionAccount } from "../../../../core/ports/connection-account.ts";
 import type { Address } from "../../../../core/ports/net.ts";
 
 /** HTTP needs no credentials to connect, so it leaves the rest of the slots to other ports. */

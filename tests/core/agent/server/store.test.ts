@@ -295,9 +295,15 @@ describe("a follower's write", () => {
 
   it("a follower forwards a write to the leader and returns its result", async () => {
     const follower = new Follower();
-    follower.responses = [{ kind: "took", effect: true }];
+    follower.responses = [{ kind: "conditional", isApplied: true }];
     assert.deepEqual(await follower.store.write(barrier), { kind: "conditional", isApplied: true });
     assert.deepEqual(follower.sent, [{ to: "leader", request: { kind: "write", command: encode(barrier) } }]);
+  });
+
+  it("a follower reads the result of a conditional write from a leader of 1.0.0-rc.3", async () => {
+    const follower = new Follower();
+    follower.responses = [{ kind: "took", effect: true }];
+    assert.deepEqual(await follower.store.write(barrier), { kind: "conditional", isApplied: true });
   });
 
   it('a follower prefixes the leader\'s rejection of a write with "rpc error making call"', async () => {

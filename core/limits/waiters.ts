@@ -17,12 +17,12 @@
 
 import { cancelledError } from "../errors/cancellation.ts";
 import type { AgentError } from "../errors/errors.ts";
-import { Turns } from "../limits/turns.ts";
 import type { Clock } from "../ports/clock.ts";
 import { type Random, randomBetween } from "../ports/random.ts";
+import { type DeadlineEntry, DeadlineQueue } from "../time/deadlines.ts";
 import type { Cancel } from "../types/cancel.ts";
 import type { LogIndex, Millis } from "../types/ids.ts";
-import { type DeadlineEntry, DeadlineQueue } from "./deadlines.ts";
+import { Turns } from "./turns.ts";
 
 /** Consul adds up to this share of a wait at random, so that clients do not all return at once. */
 const jitterShare = 1 / 16;

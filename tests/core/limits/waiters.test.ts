@@ -1,8 +1,8 @@
 /** Each wait ends exactly once, for whichever reason comes first, and leaves nothing behind. */
 
 import { AgentError } from "../../../core/errors/errors.ts";
+import { type Waiter, Waiters, type WaitOptions } from "../../../core/limits/waiters.ts";
 import { CancelSource } from "../../../core/time/cancel-source.ts";
-import { type Waiter, Waiters, type WaitOptions } from "../../../core/time/waiters.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { VirtualClock } from "../../support/virtual-clock.ts";
 

@@ -1,6 +1,6 @@
-import { backlogSince } from "../limits/scheduler.ts";
 import { type Clock, missedDeadlineCutoff, pauseAwareClock, runSoon } from "../ports/clock.ts";
 import type { Millis } from "../types/ids.ts";
+import { backlogSince } from "./scheduler.ts";
 
 /** A backlog delays a timer by at most this time, so that a flood cannot suspend expiry. */
 const backlogDelayMax: Millis = 10_000;

@@ -1,8 +1,8 @@
 /** A server does not end a session because of its own backlog. */
 import { SessionTimers } from "../../../core/agent/leader/sessions.ts";
+import { backlogAwareClock } from "../../../core/limits/backlog-aware-clock.ts";
 import { type Priority, WorkQueue } from "../../../core/limits/scheduler.ts";
 import type { Logger } from "../../../core/ports/telemetry.ts";
-import { backlogAwareClock } from "../../../core/time/backlog-aware-clock.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { eventLoopClock } from "../../support/virtual-clock.ts";
 
