@@ -16,13 +16,13 @@ interface Check {
 export async function* cluster({ command, seconds }: BenchOptions): AsyncGenerator<Figure> {
   const starting = performance.now();
   const group = await Group.start({ commands: [command, command, command], hcl: settings, raftMultiplier: 1 });
-  yield { name: "3 servers, start until each answers", unit: "ms", value: performance.now() - starting };
+  yield { name: "3 servers, start until each responds", unit: "ms", value: performance.now() - starting };
 
   const leader = await group.leader();
   const [follower, other] = group.others(leader) as [Server, Server];
   const cold = await load({ port: leader.ports.http, send: "put", seconds: 2 });
   yield { name: "3 servers that have just started, KV put, 64 clients", unit: "/s", value: cold.perSecond };
-  yield { name: "3 servers that have just started, KV put, 64 clients, 99 % within", unit: "ms", value: cold.slowest };
+  yield { name: "3 servers that have just started, KV put, 64 clients, p99", unit: "ms", value: cold.p99 };
   for (const [name, { ports }] of [
     ["the leader", leader],
     ["a follower", follower],
@@ -32,7 +32,7 @@ export async function* cluster({ command, seconds }: BenchOptions): AsyncGenerat
     const written = await load({ port: ports.http, send: "put", seconds });
     const each = (processorOfAll(group) - used) / written.requests;
     yield { name: `3 servers, KV put through ${name}, 64 clients`, unit: "/s", value: written.perSecond };
-    yield { name: `3 servers, KV put through ${name}, 64 clients, 99 % within`, unit: "ms", value: written.slowest };
+    yield { name: `3 servers, KV put through ${name}, 64 clients, p99`, unit: "ms", value: written.p99 };
     yield { name: `3 servers, KV put through ${name}, CPU time of all for one`, unit: "µs", value: each * 1000 };
   }
   await write(leader.ports.http, "read", "hello");

@@ -4,7 +4,7 @@
  * Higher is better for "/s". Lower is better for all other units. A "count" is one of failures: the
  * table shows its worst round, because a median would hide a round that went wrong.
  */
-export type Unit = "/s" | "ms" | "s" | "µs" | "KiB" | "MiB" | "%" | "% of a core" | "answers" | "events" | "count";
+export type Unit = "/s" | "ms" | "s" | "µs" | "KiB" | "MiB" | "%" | "% of a core" | "responses" | "events" | "count";
 
 export interface Figure {
   readonly name: string;

@@ -1,7 +1,7 @@
 /**
  * Measures three servers while many client agents join them, while nothing happens, and after all
  * three were killed. The client agents are always Consul's, so only the servers differ. The family
- * `quiet` measures one such client agent of the subject instead.
+ * `idle` measures one such client agent of the subject instead.
  */
 import { randomBytes, randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
@@ -27,8 +27,8 @@ const withoutDns = { ports: { dns: -1 } };
 const settled = 20_000;
 /** Milliseconds for which all servers are down. */
 const outage = 2000;
-/** The quiet phase lasts this many periods of load, which is 30 s by default. */
-const quietPeriods = 6;
+/** The idle phase lasts this many periods of load, which is 30 s by default. */
+const idlePeriods = 6;
 
 export async function* fleet({ command, consul, scale, seconds }: BenchOptions): AsyncGenerator<Figure> {
   const count = Math.round(clientsAtScaleOne * scale);
@@ -48,7 +48,7 @@ export async function* fleet({ command, consul, scale, seconds }: BenchOptions):
   yield figure("fleet, join: CPU of the servers", "s", cpu(...servers) / 1000);
 
   for (const [at, client] of clients.entries()) void watch(client, cluster.groupOf(at + 1));
-  yield* whileQuiet("fleet, quiet: a server", servers, seconds);
+  yield* whileIdle("fleet, idle: a server", servers, seconds);
 
   await Promise.all(servers.map((server) => server.stop()));
   await pause(outage);
@@ -63,20 +63,20 @@ export async function* fleet({ command, consul, scale, seconds }: BenchOptions):
   await cluster.waitForCatalog(restarted[0]);
 }
 
-export async function* quiet({ command, seconds }: BenchOptions): AsyncGenerator<Figure> {
+export async function* idle({ command, seconds }: BenchOptions): AsyncGenerator<Figure> {
   const cluster = new Cluster(1, {});
   const [server] = await cluster.startServers(command);
   const client = await cluster.startClient(command, 0);
   await cluster.waitForCatalog(server);
   void watch(client, cluster.groupOf(0));
-  yield* whileQuiet("a quiet client agent", [client], seconds);
+  yield* whileIdle("an idle client agent", [client], seconds);
 }
 
 /** Each figure is the mean of the agents. */
-async function* whileQuiet(name: string, agents: readonly RunningAgent[], seconds: number): AsyncGenerator<Figure> {
+async function* whileIdle(name: string, agents: readonly RunningAgent[], seconds: number): AsyncGenerator<Figure> {
   await pause(settled);
   const meter = new Meter(agents);
-  await pause(quietPeriods * seconds * 1000);
+  await pause(idlePeriods * seconds * 1000);
   const { wall, cpu } = meter.stop();
   yield figure(`${name}, CPU`, "% of a core", (100 * cpu(...agents)) / wall / agents.length);
   yield figure(`${name}, resident memory`, "MiB", sum(agents.map(({ pid }) => memoryOf(pid))) / 1024 / agents.length);

@@ -44,6 +44,6 @@ export async function* follow(options: BenchOptions): AsyncGenerator<Figure> {
   }
   await workerd.kill();
   const name = "replica in workerd, from write to visibility";
-  yield { name: `${name}, median`, unit: "ms", value: median(delays) ?? 0 };
-  yield { name: `${name}, slowest`, unit: "ms", value: Math.max(...delays) };
+  yield { name: `${name}, p50`, unit: "ms", value: median(delays) ?? 0 };
+  yield { name: `${name}, max`, unit: "ms", value: Math.max(...delays) };
 }

@@ -12,6 +12,6 @@ export async function* health(options: BenchOptions): AsyncGenerator<Figure> {
     await warmUp({ port: agent.ports.http, send: path });
     const read = await load({ port: agent.ports.http, send: path, seconds: options.seconds });
     yield { name: `health of ${instances[service]} instances, 64 clients`, unit: "/s", value: read.perSecond };
-    yield { name: `health of ${instances[service]} instances, 64 clients, 99 % within`, unit: "ms", value: read.slowest };
+    yield { name: `health of ${instances[service]} instances, 64 clients, p99`, unit: "ms", value: read.p99 };
   }
 }

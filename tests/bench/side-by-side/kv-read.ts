@@ -14,6 +14,6 @@ export async function* kvRead(options: BenchOptions): AsyncGenerator<Figure> {
   ] as const) {
     const read = await load({ port: agent.ports.http, send: `/v1/kv/bench${query}`, seconds: options.seconds });
     yield { name: `KV get, ${mode}, 64 clients`, unit: "/s", value: read.perSecond };
-    yield { name: `KV get, ${mode}, 64 clients, 99 % within`, unit: "ms", value: read.slowest };
+    yield { name: `KV get, ${mode}, 64 clients, p99`, unit: "ms", value: read.p99 };
   }
 }

@@ -9,8 +9,8 @@ export async function* kvWrite(options: BenchOptions): AsyncGenerator<Figure> {
   await warmUp(write);
   const alone = await load({ ...write, connections: 1 });
   yield { name: "KV put, 1 client", unit: "/s", value: alone.perSecond };
-  yield { name: "KV put, 1 client, half within", unit: "ms", value: alone.halfway };
+  yield { name: "KV put, 1 client, p50", unit: "ms", value: alone.p50 };
   const many = await load(write);
   yield { name: "KV put, 64 clients", unit: "/s", value: many.perSecond };
-  yield { name: "KV put, 64 clients, 99 % within", unit: "ms", value: many.slowest };
+  yield { name: "KV put, 64 clients, p99", unit: "ms", value: many.p99 };
 }

@@ -1,5 +1,5 @@
 /**
- * Generates load: HTTP requests with wrk, and DNS questions with dnsperf. These programs need less
+ * Generates load: HTTP requests with wrk, and DNS queries with dnsperf. These programs need less
  * CPU time than the servers that they measure.
  */
 import { writeFileSync } from "node:fs";
@@ -12,9 +12,9 @@ const warmUpSeconds = 2;
 export interface LoadResult {
   readonly perSecond: number;
   readonly requests: number;
-  /** The times in milliseconds within which 50 % and 99 % of the answers arrived. */
-  readonly halfway: number;
-  readonly slowest: number;
+  /** Percentiles of the latency, in milliseconds. */
+  readonly p50: number;
+  readonly p99: number;
 }
 
 export interface Requests {

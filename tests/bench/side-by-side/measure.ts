@@ -13,11 +13,12 @@ import { churn } from "./churn.ts";
 import { client } from "./client.ts";
 import { cluster } from "./cluster.ts";
 import { dns } from "./dns.ts";
+import { failover } from "./etcd/failover.ts";
 import { besideEtcd } from "./etcd/workload.ts";
 import { fairness } from "./fairness.ts";
 import { fetchByName } from "./fetch.ts";
 import type { Figure } from "./figures.ts";
-import { fleet, quiet } from "./fleet.ts";
+import { fleet, idle } from "./fleet.ts";
 import { follow } from "./follow.ts";
 import { health } from "./health.ts";
 import { kvRead } from "./kv-read.ts";
@@ -61,10 +62,11 @@ const families: Readonly<Record<FamilyName, (options: BenchOptions) => AsyncGene
   fairness,
   cluster,
   etcd: besideEtcd,
+  failover,
   fleet,
   "large-fleet": largeFleet,
   "large-fleet-subscriptions": largeFleetSubscriptions,
-  quiet,
+  idle,
   scale: atScale,
 };
 

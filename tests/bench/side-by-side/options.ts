@@ -5,7 +5,7 @@ import { RunningAgent, request, temporaryFolder } from "../../support/program.ts
 export interface BenchOptions {
   /** The command that starts an agent. */
   readonly command: string;
-  /** True if `command` is etcd, which only the family `etcd` measures. */
+  /** True if `command` is etcd, which only the families `etcd` and `failover` measure. */
   readonly isEtcd: boolean;
   /** The real Consul of this comparison. */
   readonly consul: string;

@@ -33,7 +33,7 @@ end
 function done(summary, latency)
   local errors = summary.errors
   local failed = errors.connect + errors.read + errors.write + errors.status + errors.timeout
-  local line = '\n{"perSecond":%f,"requests":%d,"halfway":%f,"slowest":%f,"failed":%d}\n'
+  local line = '\n{"perSecond":%f,"requests":%d,"p50":%f,"p99":%f,"failed":%d}\n'
   local perSecond = summary.requests / summary.duration * 1e6
   io.write(line:format(perSecond, summary.requests, latency:percentile(50) / 1000, latency:percentile(99) / 1000, failed))
 end

@@ -59,7 +59,7 @@ async function* timed(server: RunningAgent, name: string, work: () => Promise<un
   const began = performance.now();
   const stall = await longestStall(server.ports.http, work);
   yield figure(name, "s", (performance.now() - began) / 1000);
-  yield figure(`${name}: longest stall`, "ms", stall);
+  yield figure(`${name}: max probe latency`, "ms", stall);
 }
 
 async function* growth(

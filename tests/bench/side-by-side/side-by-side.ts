@@ -27,6 +27,8 @@ const scaled = ["production-cluster", "production-servers", "production-restrict
 const production = [...scaled, "production-connect"] as const;
 /** These families take gigabytes, so they run only if they are named. */
 const large = ["large-fleet", "large-fleet-subscriptions", "scale"] as const;
+/** These families also measure etcd, and so have a table of their own. */
+const withEtcd: readonly FamilyName[] = ["etcd", "failover"];
 const families = [
   ...production,
   "write",
@@ -49,8 +51,9 @@ const families = [
   "fairness",
   "cluster",
   "etcd",
+  "failover",
   "fleet",
-  "quiet",
+  "idle",
   ...large,
 ] as const;
 export type FamilyName = (typeof families)[number];
@@ -207,7 +210,8 @@ if (given.plot !== undefined && !measured.includes("production-cluster")) refuse
 const subjects = chosen("runtimes", [...runtimes, ...executables], given.runtimes ?? runtimes.join(",")).map(buildSubject);
 const original = consulSubject(given.consul);
 subjects.push(original);
-const etcd = measured.includes("etcd") ? etcdSubject() : undefined;
+const hasEtcd = (family: FamilyName): boolean => withEtcd.includes(family);
+const etcd = measured.some(hasEtcd) ? etcdSubject() : undefined;
 
 function buildSubject(name: string): Subject {
   const runtime = name.replace(/-executable$/, "");
@@ -240,7 +244,7 @@ function etcdSubject(): Subject {
 }
 
 function subjectsOf(family: FamilyName): readonly Subject[] {
-  return family === "etcd" && etcd !== undefined ? [...subjects, etcd] : subjects;
+  return hasEtcd(family) && etcd !== undefined ? [...subjects, etcd] : subjects;
 }
 
 interface Measurement {
@@ -261,14 +265,13 @@ function measurementsOf(family: FamilyName): Measurement[] {
 }
 
 const figures = new Figures();
-/** The family `etcd` has one more subject, and so a table of its own. */
 const figuresBesideEtcd = new Figures();
 let failures = 0;
 
 async function* measureAndReport(round: number, { family, scale, prefix }: Measurement, subject: Subject): AsyncGenerator<void> {
   if (interrupted || (family === "scale" && subject.name === peerName)) return;
   console.error(`round ${round} of ${rounds}: ${family}, ${prefix}${subject.name}`);
-  const table = family === "etcd" ? figuresBesideEtcd : figures;
+  const table = hasEtcd(family) ? figuresBesideEtcd : figures;
   const take = (figure: Figure): void => table.add(subject.name, { ...figure, name: prefix + figure.name });
   const conditions = { isEtcd: subject === etcd, consul: original.command, seconds, scale, seed, warmUpSeconds, joinsPerSecond };
   const failure = yield* measure(family, subject, conditions, take);
@@ -292,12 +295,12 @@ for (let round = 1; round <= rounds; round++) {
   }
 }
 const names = subjects.map(({ name }) => name);
-if (measured.some((family) => family !== "etcd")) console.log(figures.table(names, peerName));
+if (!measured.every(hasEtcd)) console.log(figures.table(names, peerName));
 if (etcd !== undefined) console.log(`\n${figuresBesideEtcd.table([...names, etcd.name], peerName, etcd.name)}`);
 if (given.plot !== undefined) {
   const pointsOf = (name: string) =>
     productionScales.flatMap((scale) => {
-      const cost = figures.shown(`scale ${scale}, day: CPU of all five agents (s)`, name);
+      const cost = figures.shown(`scale ${scale}, mixed load: CPU of all five agents (s)`, name);
       return cost === undefined ? [] : { instances: scale * nodesAtScaleOne * instancesPerNode, cost };
     });
   const lines = names.map((name) => ({ name, points: pointsOf(name) }));

@@ -81,6 +81,6 @@ async function indexOfKey(socket: Socket): Promise<number> {
 
 function* figuresOf(name: string, changes: readonly number[][]): Generator<Figure> {
   const middle = (values: readonly number[]): number => median(values) as number;
-  yield { name: `${name}, half within`, unit: "ms", value: middle(changes.map(middle)) };
-  yield { name: `${name}, all within`, unit: "ms", value: middle(changes.map((took) => Math.max(...took))) };
+  yield { name: `${name}, p50`, unit: "ms", value: middle(changes.map(middle)) };
+  yield { name: `${name}, max`, unit: "ms", value: middle(changes.map((took) => Math.max(...took))) };
 }

@@ -12,7 +12,7 @@ import type { Figure } from "./figures.ts";
 import { type BenchOptions, firstWrite, settings } from "./options.ts";
 import { countWakeUps } from "./process.ts";
 import { call } from "./production/http.ts";
-import { figure, Meter, spread, sum } from "./production/meters.ts";
+import { figure, Meter, percentiles, sum } from "./production/meters.ts";
 import { inParallel } from "./production/pace.ts";
 
 const measuredWrites = 200;
@@ -67,7 +67,7 @@ async function* measure(state: "cold" | "warm" | "idle" | "floor", { servers, cl
     await pause(writeInterval);
   }
   const { cpu } = meter.stop();
-  yield* spread(`one write, ${state}`, times);
+  yield* percentiles(`one write, ${state}`, times);
   for (const [name, some] of Object.entries({ "the servers": servers, "the client agent": [client] })) {
     yield figure(`one write, ${state}: CPU of ${name}`, "ms", cpu(...some) / measuredWrites);
     const count = sum(some.map((one) => wakeUps.get(one)?.() ?? 0));

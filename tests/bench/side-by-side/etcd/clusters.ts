@@ -28,18 +28,26 @@ export interface WriteRequest {
   readonly body: string;
 }
 
-const addressOf = (host: number): string => `127.77.${process.pid % 250}.${host}`;
-const serverAddresses = [1, 2, 3].map(addressOf);
+let lastHost = 0;
+/** Each agent gets a new address, because the agents of an earlier cluster may still hold theirs. */
+function nextAddress(): string {
+  lastHost++;
+  return `127.77.${process.pid % 250}.${lastHost}`;
+}
+
 const etcdPorts = { client: 2379, peer: 2380 };
 /** Each start of a client agent chooses the leader with a chance of one in three. */
 const clientStartsMax = 40;
+/** Milliseconds for the work that follows the first election. */
+const settleTime = 2000;
 
-export async function startConsul(command: string): Promise<Cluster> {
+export async function startConsul(command: string, hcl = ""): Promise<Cluster> {
   const folder = temporaryFolder();
+  const serverAddresses = Array.from({ length: 3 }, nextAddress);
   const start = (address: string, role: readonly string[]): Promise<RunningAgent> => {
     const own = [`-node=${address.replaceAll(".", "-")}`, `-data-dir=${join(folder, address)}`];
     const joining = [...serverAddresses.map((server) => `-retry-join=${server}`), "-retry-interval=1s"];
-    const args = [...role, ...own, ...joining, "-hcl=disable_update_check=true"];
+    const args = [...role, ...own, ...joining, `-hcl=disable_update_check=true ${hcl}`];
     return RunningAgent.start({ command, address, args, ready: /Consul agent running!/ });
   };
   const servers = await Promise.all(serverAddresses.map((address) => start(address, ["-server", "-bootstrap-expect=3"])));
@@ -64,8 +72,9 @@ export async function startConsul(command: string): Promise<Cluster> {
     get: (_, key) => send("GET", `${key}?consistent`),
     throughFollower: writeThrough(follower),
     async startClientAgent() {
+      const address = nextAddress();
       for (let starts = 0; starts < clientStartsMax; starts++) {
-        const client = await start(addressOf(4), []);
+        const client = await start(address, []);
         if (await usesLeader(client)) return writeThrough(client);
         await client.stop();
       }
@@ -94,6 +103,7 @@ async function usesLeader(client: RunningAgent): Promise<boolean> {
 
 export async function startEtcd(command: string): Promise<Cluster> {
   const folder = temporaryFolder();
+  const serverAddresses = Array.from({ length: 3 }, nextAddress);
   const clientUrl = (address: string): string => `http://${address}:${etcdPorts.client}`;
   const peerUrl = (address: string): string => `http://${address}:${etcdPorts.peer}`;
   const servers = serverAddresses.map((address) => {
@@ -151,12 +161,13 @@ function callEtcd(session: http2.ClientHttp2Session, method: "Put" | "Range", fi
   });
 }
 
-/** `leads` may reject while a server does not listen yet. */
+/** Waits for a leader that has settled. `leads` may reject while a server does not listen yet. */
 async function findLeader<Server>(servers: readonly Server[], leads: (server: Server) => Promise<boolean>) {
   const roles = await waitFor(
     () => Promise.all(servers.map((server) => leads(server).catch(() => false))),
     (found) => found.includes(true),
     () => "without a leader",
   );
+  await pause(settleTime);
   return { leader: servers[roles.indexOf(true)] as Server, follower: servers[roles.indexOf(false)] as Server };
 }

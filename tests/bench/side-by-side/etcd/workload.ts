@@ -1,31 +1,25 @@
 /**
- * Measures three servers of Proconsul, Consul or etcd under the same key-value workload, and the
- * replacement of a leader that has gone silent. All programs have their default settings.
+ * Measures three servers of Proconsul, Consul or etcd under the same key-value workload. All
+ * programs have their default settings.
  *
- *   idle ─► write 50,000 keys ─► read each of them once ─► peak memory ─► SIGSTOP the leader
+ *   idle ─► write 50,000 keys ─► read each of them once ─► peak memory
  *
  * The load generator shares the machine, so the CPU time of one operation says more than the rate.
  */
-import http from "node:http";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Figure } from "../figures.ts";
 import type { BenchOptions } from "../options.ts";
 import { processorOf } from "../process.ts";
-import { figure, Meter, peakOf, spread, sum } from "../production/meters.ts";
-import { type Cluster, startConsul, startEtcd, type WriteRequest } from "./clusters.ts";
+import { figure, Meter, peakOf, percentiles, sum } from "../production/meters.ts";
+import { type Cluster, startConsul, startEtcd } from "./clusters.ts";
 
 const keys = 50_000;
 /** A prime, so that successive requests are spread over all keys. */
 const stride = 7919;
 const value = Buffer.alloc(100, "v");
-/** Milliseconds for the work that follows the first election. */
-const settleTime = 2000;
-const probeInterval = 50;
-const failoverTimeMax = 120_000;
 
 export async function* besideEtcd({ command, isEtcd, seconds }: BenchOptions): AsyncGenerator<Figure> {
   const cluster = isEtcd ? await startEtcd(command) : await startConsul(command);
-  await pause(settleTime);
   yield figure("3 idle servers: CPU of all", "% of a core", await idleShare(cluster, seconds));
 
   const put = (client: number, key: string) => cluster.put(client, key, value);
@@ -35,17 +29,6 @@ export async function* besideEtcd({ command, isEtcd, seconds }: BenchOptions): A
   yield* measure(cluster, { name: "linearizable read, 64 clients", clients: 64, count: keys }, cluster.get);
   yield* measure(cluster, { name: "linearizable read, 1 client", clients: 1, count: 3000 }, cluster.get);
   yield figure("after the reads: peak memory of the leader", "MiB", peakOf(cluster.leader));
-
-  const throughClient = await cluster.startClientAgent?.();
-  // A stopped process closes no connection, like a machine that has lost power.
-  process.kill(cluster.leader.pid, "SIGSTOP");
-  const [follower, client] = await Promise.all([
-    timeUntilWrite(cluster.throughFollower),
-    throughClient && timeUntilWrite(throughClient),
-  ]);
-  yield figure("silent leader, until a write through a follower", "ms", follower);
-  // etcd has no client agents, so its follower is the reference for both rows.
-  yield figure("silent leader, until a write through a client agent", "ms", client ?? follower);
 }
 
 async function idleShare({ servers }: Cluster, seconds: number): Promise<number> {
@@ -77,28 +60,5 @@ async function* measure(
 
   yield figure(name, "/s", (1000 * count) / wall);
   yield figure(`${name}: CPU of the servers for one`, "µs", (1000 * cpu(...servers)) / count);
-  yield* spread(name, times);
-}
-
-/**
- * Sends new writes until one succeeds, and returns the milliseconds until then. A write that went
- * to the silent leader may never return, so no write waits for the previous one.
- */
-async function timeUntilWrite({ url, method, body }: WriteRequest): Promise<number> {
-  const began = performance.now();
-  let succeededAt: number | undefined;
-  const onResponse = (response: http.IncomingMessage): void => {
-    if (response.statusCode === 200) succeededAt ??= performance.now();
-    response.resume();
-  };
-  for (let attempt = 0; succeededAt === undefined; attempt++) {
-    if (performance.now() - began > failoverTimeMax) throw new Error(`no write to ${url} succeeded`);
-    // By default, Consul accepts only 200 connections from one address.
-    const localAddress = `127.0.0.${1 + (attempt % 250)}`;
-    const request = http.request(url, { method, localAddress, agent: false }, onResponse);
-    // A later attempt may succeed.
-    request.on("error", () => {}).end(body);
-    await pause(probeInterval);
-  }
-  return succeededAt - began;
+  yield* percentiles(name, times);
 }

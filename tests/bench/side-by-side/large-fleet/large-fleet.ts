@@ -19,7 +19,7 @@ const agentsAtScaleOne = 5000;
 const waitSecondsMax = 480;
 /** The CPU time and the failures of a phase include this long after its end. */
 const settlingTime = 2000;
-const quietTime = 30_000 - settlingTime;
+const idleTime = 30_000 - settlingTime;
 const rules = `
   node_prefix "" { policy = "read" }
   service_prefix "" { policy = "write" }
@@ -57,7 +57,7 @@ async function* measureFleet({ command, scale, joinsPerSecond }: BenchOptions, s
     await waitFor("all agents to watch", async () => agents.every(({ keyIndex }) => keyIndex > 0), waitSecondsMax);
     await waitForNodes(client, "passing", size + servers.length + 1);
   });
-  yield* cluster.measure("quiet", () => pause(quietTime));
+  yield* cluster.measure("idle", () => pause(idleTime));
   yield* cluster.measure("five changes of a key", async () => {
     for (let change = 0; change < 5; change++) await changeKey(client, agents);
   });
@@ -81,7 +81,7 @@ async function* measureFleet({ command, scale, joinsPerSecond }: BenchOptions, s
     await Promise.all(servers.map((address) => cluster.restart(address)));
     await changeKey(client, survivors);
   });
-  yield* cluster.measure("after the restart", () => pause(quietTime));
+  yield* cluster.measure("after the restart", () => pause(idleTime));
   yield figure("large fleet: CPU of the load generator", "s", lifetimeProcessorOf(process.pid) / 1000);
 }
 
@@ -151,7 +151,7 @@ class Cluster {
       figure("CPU of the servers", "s", (after.servers - before.servers) / 1000),
       figure("CPU of the client agent", "s", (after.client - before.client) / 1000),
       figure("peak memory of a server", "MiB", Math.max(...this.servers.map(peakOf))),
-      figure("slowest write", "ms", this.#slowestWrite),
+      figure("max write latency", "ms", this.#slowestWrite),
       figure("elections", "count", after.elections - before.elections),
       ...this.failures.take(),
     ];

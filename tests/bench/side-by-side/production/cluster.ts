@@ -2,8 +2,8 @@
  * Measures a cluster with many services, many tokens and constant change. The amount of work and
  * its rates are fixed, so the CPU times of two programs can be compared.
  *
- *   load the catalog ─► each kind of request alone ─► watchers ─► the day ─► lists
- *     ─► ten minutes of the day's load ─► all that again with other names ("warm") ─► recovery
+ *   load the catalog ─► each kind of request alone ─► watchers ─► mixed load ─► lists
+ *     ─► ten minutes of mixed load ─► all that again with other names ("warm") ─► recovery
  */
 import { setTimeout as pause } from "node:timers/promises";
 import type { RunningAgent } from "../../../support/program.ts";
@@ -12,14 +12,14 @@ import type { BenchOptions } from "../options.ts";
 import { type Catalog, inventCatalog, type Service, seeded } from "./catalog.ts";
 import { type Deployment, deploy, fill, raftOf, type Variant } from "./deployment.ts";
 import { call, must } from "./http.ts";
-import { figure, Meter, peakOf, probeStalls, spread, sum } from "./meters.ts";
+import { figure, Meter, peakOf, percentiles, probeStalls, sum } from "./meters.ts";
 import { becomes, evenly, inParallel, waitForTurn } from "./pace.ts";
 import { recovery } from "./recovery.ts";
 import { Traffic } from "./traffic.ts";
 import { Watchers } from "./watchers.ts";
 
-const daySeconds = 30;
-/** A change that a watcher has not seen this long after the day counts as missed. */
+const mixedLoadSeconds = 30;
+/** A change that a watcher has not seen this long after the mixed load counts as missed. */
 const lateSecondsMax = 20;
 export const watchersAt = (scale: number): number => Math.round(3000 * Math.min(1, scale));
 
@@ -73,28 +73,28 @@ async function* underLoad(deployment: Deployment, catalog: Catalog, traffic: Tra
   const waiting = new Meter(agents);
   await pause(5000);
   const { wall, cpu } = waiting.stop();
-  yield figure("watchers wait: CPU of the servers", "% of a core", (100 * cpu(...servers)) / wall);
-  yield figure("watchers wait: CPU of a client agent", "% of a core", (50 * cpu(...clients)) / wall);
+  yield figure("idle watchers: CPU of the servers", "% of a core", (100 * cpu(...servers)) / wall);
+  yield figure("idle watchers: CPU of a client agent", "% of a core", (50 * cpu(...clients)) / wall);
 
-  yield* day(deployment, traffic, watchers);
+  yield* mixedLoad(deployment, traffic, watchers);
   watchers.stop();
   yield* lists(deployment, traffic);
 }
 
-/** The day with all watchers and requests at two followers. */
+/** The mixed load with all watchers and requests at two followers. */
 export function productionServers(options: BenchOptions): AsyncGenerator<Figure> {
-  return variantDay("at servers", options, () => ({ serverTargets: 2 }));
+  return measureVariant("at servers", options, () => ({ serverTargets: 2 }));
 }
 
-/** The day with tokens that may not read one rack's nodes, at a follower and a client agent. */
+/** The mixed load with tokens that may not read one rack's nodes, at a follower and a client agent. */
 export function productionRestricted(options: BenchOptions): AsyncGenerator<Figure> {
-  return variantDay("restricted tokens", options, ({ nodes }) => ({
+  return measureVariant("restricted tokens", options, ({ nodes }) => ({
     serverTargets: 1,
     hiddenNodes: nodes.filter(({ Meta }) => Meta["rack"] === "rack-0").map(({ Node }) => Node),
   }));
 }
 
-async function* variantDay(
+async function* measureVariant(
   name: string,
   { command, scale, seed }: BenchOptions,
   variantOf: (catalog: Catalog) => Variant,
@@ -109,7 +109,7 @@ async function* variantDay(
     await warmUp(traffic);
     await watchers.start(deployment, catalog.services, watchersAt(scale));
     await pause(2000);
-    yield* day(deployment, traffic, watchers);
+    yield* mixedLoad(deployment, traffic, watchers);
     watchers.stop();
     yield* traffic.failures();
   }
@@ -135,7 +135,7 @@ async function* alone(
     );
   await warmUp(traffic);
   for (const [name, count, job] of [
-    ["one DNS question", 800, (at: number) => traffic.lookUp(client(at))],
+    ["one DNS query", 800, (at: number) => traffic.lookUp(client(at))],
     ["one health read", 400, (at: number) => traffic.read(client(at))],
     ["one read of the largest service", 6, largest],
     ["one change that nobody watches", 300, () => traffic.change()],
@@ -149,42 +149,46 @@ async function* alone(
 }
 
 export async function sendMixedLoad(traffic: Traffic, seconds: number): Promise<void> {
-  const days = seconds / daySeconds;
+  const periods = seconds / mixedLoadSeconds;
   await Promise.all([
-    evenly({ count: 200 * days, seconds }, () => traffic.change()),
-    evenly({ count: 600 * days, seconds }, () => traffic.lookUp()),
-    evenly({ count: 100 * days, seconds }, () => traffic.read()),
+    evenly({ count: 200 * periods, seconds }, () => traffic.change()),
+    evenly({ count: 600 * periods, seconds }, () => traffic.lookUp()),
+    evenly({ count: 100 * periods, seconds }, () => traffic.read()),
   ]);
 }
 
-/** Changes, DNS questions and reads together. "A client agent" is the mean of the two. */
-async function* day({ servers, clients, agents }: Deployment, traffic: Traffic, watchers: Watchers): AsyncGenerator<Figure> {
+/** Changes, DNS queries and reads together. "A client agent" is the mean of the two. */
+async function* mixedLoad(
+  { servers, clients, agents }: Deployment,
+  traffic: Traffic,
+  watchers: Watchers,
+): AsyncGenerator<Figure> {
   for (const times of Object.values(traffic.times)) times.length = 0;
   watchers.wakeups = 0;
   watchers.bytes = 0;
   const probes = [...servers, ...clients].map(probeStalls);
   const meter = new Meter(agents);
-  await sendMixedLoad(traffic, daySeconds);
+  await sendMixedLoad(traffic, mixedLoadSeconds);
   await becomes(() => watchers.unseen === 0, lateSecondsMax);
   const { wall, cpu } = meter.stop();
-  yield figure("day: changes that a watcher missed", "count", watchers.unseen);
+  yield figure("mixed load: changes that a watcher missed", "count", watchers.unseen);
   const stalls = await Promise.all(probes.map((stop) => stop()));
-  yield figure("day: duration", "s", wall / 1000);
-  yield figure("day: CPU of all five agents", "s", cpu(...agents) / 1000);
-  yield figure("day: CPU of the servers", "s", cpu(...servers) / 1000);
-  yield figure("day: CPU of the leader", "s", cpu(servers[0]) / 1000);
-  yield figure("day: CPU of a client agent", "s", cpu(...clients) / 2000);
-  for (const [kind, times] of Object.entries(traffic.times)) yield* spread(`day: ${kind}`, times);
-  yield* spread("day: change to a watcher", watchers.delays.others);
-  yield* spread("day: change to a watcher of the largest service", watchers.delays.largest);
-  yield figure("day: answers to watchers", "answers", watchers.wakeups);
-  yield figure("day: sent to watchers", "MiB", watchers.bytes / 2 ** 20);
-  yield figure("day: longest stall of a client agent", "ms", sum(stalls.slice(servers.length)) / 2);
-  yield figure("day: longest stall of the leader", "ms", stalls[0] as number);
-  yield figure("day: longest stall of any agent", "ms", Math.max(...stalls));
-  yield figure("day: peak memory of a client agent", "MiB", sum(clients.map(peakOf)) / 2);
-  yield figure("day: peak memory of the leader", "MiB", peakOf(servers[0]));
-  yield figure("day: peak memory of a follower", "MiB", peakOf(servers[2]));
+  yield figure("mixed load: duration", "s", wall / 1000);
+  yield figure("mixed load: CPU of all five agents", "s", cpu(...agents) / 1000);
+  yield figure("mixed load: CPU of the servers", "s", cpu(...servers) / 1000);
+  yield figure("mixed load: CPU of the leader", "s", cpu(servers[0]) / 1000);
+  yield figure("mixed load: CPU of a client agent", "s", cpu(...clients) / 2000);
+  for (const [kind, times] of Object.entries(traffic.times)) yield* percentiles(`mixed load: ${kind}`, times);
+  yield* percentiles("mixed load: change to a watcher", watchers.delays.others);
+  yield* percentiles("mixed load: change to a watcher of the largest service", watchers.delays.largest);
+  yield figure("mixed load: responses to watchers", "responses", watchers.wakeups);
+  yield figure("mixed load: sent to watchers", "MiB", watchers.bytes / 2 ** 20);
+  yield figure("mixed load: max probe latency of a client agent", "ms", sum(stalls.slice(servers.length)) / 2);
+  yield figure("mixed load: max probe latency of the leader", "ms", stalls[0] as number);
+  yield figure("mixed load: max probe latency of any agent", "ms", Math.max(...stalls));
+  yield figure("mixed load: peak memory of a client agent", "MiB", sum(clients.map(peakOf)) / 2);
+  yield figure("mixed load: peak memory of the leader", "MiB", peakOf(servers[0]));
+  yield figure("mixed load: peak memory of a follower", "MiB", peakOf(servers[2]));
 }
 
 /** The lists that routers and monitors ask for. A change precedes each request. */
@@ -205,9 +209,9 @@ async function* lists({ servers, clients: [client], agents, tokens }: Deployment
     const { cpu } = meter.stop();
     yield figure(`\`${path}\`: CPU of the servers`, "ms", cpu(...servers) / count);
     yield figure(`\`${path}\`: CPU of the client agent`, "ms", cpu(client) / count);
-    yield figure(`\`${path}\`: longest stall of the client agent`, "ms", await stall());
+    yield figure(`\`${path}\`: max probe latency of the client agent`, "ms", await stall());
   }
-  yield figure("after the lists: peak memory of the leader", "MiB", peakOf(servers[0]));
-  yield figure("after the lists: peak memory of a follower", "MiB", peakOf(servers[2]));
-  yield figure("after the lists: peak memory of the client agent", "MiB", peakOf(client));
+  yield figure("after listing the catalog: peak memory of the leader", "MiB", peakOf(servers[0]));
+  yield figure("after listing the catalog: peak memory of a follower", "MiB", peakOf(servers[2]));
+  yield figure("after listing the catalog: peak memory of the client agent", "MiB", peakOf(client));
 }

@@ -1,4 +1,4 @@
-/** Asks single DNS questions over UDP, and never repeats one. */
+/** Asks single DNS queries over UDP, and never repeats one. */
 import { createSocket } from "node:dgram";
 import type { RunningAgent } from "../../../support/program.ts";
 

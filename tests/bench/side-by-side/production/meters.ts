@@ -23,11 +23,11 @@ export function peakOf({ pid }: Running): number {
 }
 
 /** The median, the 99th percentile and the maximum of times in milliseconds, if there are any. */
-export function* spread(name: string, times: readonly number[]): Generator<Figure> {
+export function* percentiles(name: string, times: readonly number[]): Generator<Figure> {
   const sorted = [...times].sort((left, right) => left - right);
-  for (const [part, share] of Object.entries({ half: 0.5, "99 %": 0.99, all: 1 })) {
+  for (const [label, share] of Object.entries({ p50: 0.5, p99: 0.99, max: 1 })) {
     const time = sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))];
-    if (time !== undefined) yield figure(`${name}, ${part} within`, "ms", time);
+    if (time !== undefined) yield figure(`${name}, ${label}`, "ms", time);
   }
 }
 

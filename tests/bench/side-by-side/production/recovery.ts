@@ -19,7 +19,7 @@ export async function* recovery({ site, servers }: Deployment, traffic: Traffic,
   yield figure("saving a snapshot", "s", saved.wall / 1000);
   yield figure("saving a snapshot: CPU of the leader", "s", saved.cpu(leader) / 1000);
   yield figure("saving a snapshot: its size", "MiB", snapshot.body.length / 2 ** 20);
-  yield figure("saving a snapshot: longest stall of the leader", "ms", await savingStall());
+  yield figure("saving a snapshot: max probe latency of the leader", "ms", await savingStall());
 
   const { applied } = await raftOf(leader);
   await killed.stop();
@@ -44,5 +44,5 @@ export async function* recovery({ site, servers }: Deployment, traffic: Traffic,
   yield figure("restoring a snapshot", "s", restored.wall / 1000);
   yield figure("restoring a snapshot: CPU of the servers", "s", restored.cpu(...running) / 1000);
   yield figure("restoring a snapshot: peak memory of the leader", "MiB", peakOf(leader));
-  yield figure("restoring a snapshot: longest stall of the leader", "ms", await restoringStall());
+  yield figure("restoring a snapshot: max probe latency of the leader", "ms", await restoringStall());
 }

@@ -83,7 +83,7 @@ export class Traffic {
 
   /** Yields the numbers of failures. Then throws their reasons, if HTTP requests failed. */
   *failures(): Generator<Figure> {
-    yield figure("unanswered DNS questions", "count", this.#pending);
+    yield figure("unanswered DNS queries", "count", this.#pending);
     yield figure("failed HTTP requests", "count", sum([...this.#failures.values()]));
     if (this.#failures.size > 0) throw new Error([...this.#failures].map(([reason, count]) => `${count} × ${reason}`).join("\n"));
   }
