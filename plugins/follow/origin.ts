@@ -3,14 +3,14 @@ import { AgentError, type Cancel, type HttpClient, type Millis, oneLine, text } 
 import type { ReplicationStream, WireChange } from "./rows.ts";
 import type { FollowSettings } from "./settings.ts";
 
-/** The place in a stream. It holds only as long as the token has the same permissions. */
+/** The position in a stream. It is valid only as long as the token has the same permissions. */
 export interface Cursor {
   readonly index: number;
   readonly permissions: string;
 }
 
 export interface ChangeBatch {
-  /** Throws if the answer is too large or malformed. Its headers are of use even then. */
+  /** Throws if the answer is too large or malformed. The other fields are valid even then. */
   changes(): readonly WireChange[];
   /** Above 0 if the origin is a replica itself. */
   readonly age: Millis;
@@ -19,12 +19,15 @@ export interface ChangeBatch {
   readonly isLast: boolean;
 }
 
-/** A quiet origin answers this often, so the age of a healthy replica stays near it or below. */
+/** The wait time of a blocking query. The age of a healthy replica stays near this or below. */
 const wait: Millis = 10_000;
 const responseTimeout: Millis = 20_000;
 const stateTimeout: Millis = 120_000;
 const responseBytesMax = 32 * 1024 * 1024;
-/** The origin ends a page at 4 MiB by its own measure. A smaller answer than this is not full. */
+/**
+ * The origin ends a page at 4 MiB by its own size estimate. A response below this limit cannot be a
+ * full page.
+ */
 const lastPageBytesMax = 256 * 1024;
 /** Browsers and Workers open six connections at a time, and the catalog needs one of them. */
 const keyStreamsMax = 4;
@@ -75,8 +78,8 @@ export class OriginClient {
     });
     if (status !== 200) {
       // The answer of a proxy may quote the request.
-      const said = text(body.subarray(0, 4096));
-      const reason = oneLine(token === "" ? said : said.replaceAll(token, "<hidden>"), 200);
+      const bodyText = text(body.subarray(0, 4096));
+      const reason = oneLine(token === "" ? bodyText : bodyText.replaceAll(token, "<hidden>"), 200);
       throw new AgentError(status === 403 ? "permission-denied" : "rejected", {
         message: `the origin answered ${status} ${reason}`,
       });

@@ -51,7 +51,7 @@ export const followPlugin: InternalPlugin<FollowSettings | undefined> = {
 };
 
 /** These describe the agent, so they must work while it has no rows. */
-const aboutAgent = /^\/v1\/(?:status\/|agent\/(?:self|metrics|monitor|leave|reload|members|host|version|warnings)$)/;
+const agentOnlyPaths = /^\/v1\/(?:status\/|agent\/(?:self|metrics|monitor|leave|reload|members|host|version|warnings)$)/;
 
 function guard(replica: Replica): HttpMiddleware["handler"] {
   const unavailable = (message: string) => new Response(message, { status: 503, headers: { "Retry-After": "1" } });
@@ -59,7 +59,7 @@ function guard(replica: Replica): HttpMiddleware["handler"] {
     const { method, path } = context.req;
     // The store refuses too, but only after the whole file has arrived.
     if (path === "/v1/snapshot" && method === "PUT") return new Response(restoreDeniedMessage, { status: 403 });
-    if (aboutAgent.test(path)) return next();
+    if (agentOnlyPaths.test(path)) return next();
     const rejectReason = await replica.rejectReason();
     if (rejectReason !== undefined) return unavailable(rejectReason);
     const { loads } = replica;

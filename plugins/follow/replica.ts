@@ -2,8 +2,8 @@
  * Keeps this server's catalog equal to the selected rows of the origin.
  *
  * Invariants
- * - A cursor is saved after its rows. Reading from an older cursor again ends in the same rows.
- * - A stream has no saved cursor while its rows are half loaded, or removed for lack of permission.
+ * - A cursor is saved after its rows. Replaying from an older cursor produces the same rows.
+ * - A stream has no saved cursor while its rows are half loaded, or deleted after a denied read.
  * - Clients get answers only while every stream has a cursor.
  */
 import type { ServerContext } from "../../core/agent/extension.ts";
@@ -34,12 +34,15 @@ import { type FollowSettings, followConfigError } from "./settings.ts";
 const fileName = "follow";
 const retryFirst: Millis = 100;
 const retryMax: Millis = 5000;
-/** After a start, requests wait so long for the origin. Then they get the rows that were kept. */
+/** After a start, requests wait this long for the origin. Then they get the stored rows. */
 const firstContactMax: Millis = 2000;
-/** Requests wait so long for rows that are being loaded. */
+/** Requests wait this long for rows that are being loaded. */
 const loadWaitMax: Millis = 5000;
 const loadWaitPause: Millis = 5;
-/** A cursor does not name its cluster, so only a comparison notices that it was replaced. */
+/**
+ * How often the full state is compared. A cursor does not identify its cluster, so nothing else
+ * detects that the origin was replaced.
+ */
 const comparisonInterval: Millis = 3_600_000;
 /** The limits of one transaction. A single larger row has one of its own. */
 const opsMax = 128;
@@ -78,7 +81,7 @@ export class Replica {
   readonly #failures = new Map<number, string>();
   #firstContactEnd: Millis = Number.POSITIVE_INFINITY;
   /** The wall time at which the monotonic clock showed 0, as it seemed at the start. */
-  #origin: EpochMillis = 0;
+  #timeOrigin: EpochMillis = 0;
   #running: Promise<void> | undefined;
   #saving: Promise<void> = Promise.resolve();
   /** Counts the times that rows have changed in more than one transaction. */
@@ -102,20 +105,21 @@ export class Replica {
     );
     const file = await server.files.get(fileName);
     const saved: Saved | undefined = file && JSON.parse(text(file));
-    // A server that cannot write does not lead. With its whole log, it has the rows of the cursors.
+    // A server with a failed disk cannot become leader, so a consistent read would fail. If its
+    // whole log is committed, it already has the rows that the saved cursors refer to.
     const { writeFailure, commitIndex, lastIndex } = server.raft;
     const isComplete = writeFailure !== undefined && saved?.settings === this.#digest && commitIndex === lastIndex;
     await server.store.fresh(isComplete ? "stale" : "consistent", this.#cancel);
     if (saved?.settings === this.#digest) this.#progress = [...saved.streams];
     else {
-      if (saved === undefined && (await this.#removals([{ prefix: "" }, {}])).length > 0)
+      if (saved === undefined && (await this.#deleteOperations([{ prefix: "" }, {}])).length > 0)
         throw followConfigError("this server has data of its own, which the replica would erase. Use a new data directory");
-      // The file says first that no row is valid, in case the agent is killed during the removal.
+      // Mark all rows as invalid before deleting them, in case the agent is killed halfway.
       await server.files.put(fileName, utf8(JSON.stringify({ settings: "", streams: [] })));
     }
     // No saved time may lie in the future, also if the wall clock was set back.
     const latest = Math.max(runtime.clock.wall(), ...this.#progress.map((progress) => progress?.contact ?? 0));
-    this.#origin = latest - runtime.clock.monotonic();
+    this.#timeOrigin = latest - runtime.clock.monotonic();
     this.#firstContactEnd = runtime.clock.monotonic() + firstContactMax;
     this.#running = this.#run(saved?.settings !== this.#digest);
   }
@@ -130,9 +134,11 @@ export class Replica {
     return !isStarting && !this.#progress.includes(null);
   }
 
-  /** A time that can be saved like wall time, but follows no step of the wall clock. */
+  /**
+   * Epoch time that advances with the monotonic clock, so jumps of the wall clock do not affect it.
+   */
   #now(): EpochMillis {
-    return this.#origin + this.#options.runtime.clock.monotonic();
+    return this.#timeOrigin + this.#options.runtime.clock.monotonic();
   }
 
   /** The time since all rows were known to be current. */
@@ -157,7 +163,7 @@ export class Replica {
   async #run(hasOtherSettings: boolean): Promise<void> {
     if (hasOtherSettings) {
       await this.#retrying(0, async () => {
-        await this.#write(await this.#removals([{ prefix: "" }, {}]));
+        await this.#write(await this.#deleteOperations([{ prefix: "" }, {}]));
         return "done";
       });
     }
@@ -165,17 +171,17 @@ export class Replica {
   }
 
   #follow(stream: ReplicationStream, at: number): Promise<void> {
-    let needsState = false;
+    let needsFullState = false;
     let blocks = false;
     return this.#retrying(at, async () => {
       const { origin, runtime } = this.#options;
       const known = this.#progress[at] ?? undefined;
-      needsState ||= known === undefined || this.#now() - known.compared > comparisonInterval;
+      needsFullState ||= known === undefined || this.#now() - known.compared > comparisonInterval;
       const waits = blocks;
       blocks = false;
       const requestedAt = this.#now();
       const batch = await origin
-        .read(stream, needsState ? undefined : known, waits, this.#cancel)
+        .read(stream, needsFullState ? undefined : known, waits, this.#cancel)
         .catch(async (error: unknown) => {
           if (hasErrorCode(error, "permission-denied")) await this.#remove(stream, at);
           throw error;
@@ -184,23 +190,24 @@ export class Replica {
         if (waits) return "again";
         throw new AgentError("rejected", { message: "the permissions of the token have changed during the request" });
       }
-      // The origin reports neither the rows that a new right shows nor those that a lost one hides.
+      // The origin sends no changes for rows that become visible or hidden when the token's
+      // permissions change, so the full state must be reloaded.
       if (known !== undefined && batch.cursor.permissions !== known.permissions) {
         await this.#invalidate(at);
-        if (!needsState) return "again";
+        if (!needsFullState) return "again";
       }
-      // A state is as old as its request, however long the transfer takes.
-      const contact = (waits && !needsState ? this.#now() : requestedAt) - batch.age;
-      if (needsState || known === undefined) await this.#load(stream, at, batch, contact);
+      // A full state counts as current at the time of the request, however long the transfer takes.
+      const contact = (waits && !needsFullState ? this.#now() : requestedAt) - batch.age;
+      if (needsFullState || known === undefined) await this.#load(stream, at, batch, contact);
       else {
-        // If this throws, the rows may be half written, and only the state can repair them.
-        needsState = true;
+        // If this throws, the rows may be half written, and only a full reload can repair them.
+        needsFullState = true;
         if (!(await this.#advance(at, known, batch, contact))) return "again";
       }
-      needsState = false;
+      needsFullState = false;
       blocks = batch.isLast;
       if (batch.isLast) this.#starting.delete(at);
-      // A proxy with a cache may answer at once, however often it is asked.
+      // A caching proxy may answer a blocking query immediately. Pause to avoid a busy loop.
       if (waits && this.#now() - requestedAt < retryFirst && batch.cursor.index === known?.index)
         await pause(runtime.clock, retryFirst, this.#cancel);
       return "again";
@@ -239,7 +246,7 @@ export class Replica {
     await this.#apply(at, ops, { ...cursor, contact, compared: this.#now() });
   }
 
-  /** Returns false if the changes do not tell what became of the rows. */
+  /** Applies incremental changes. Returns false if they require a full reload instead. */
   async #advance(at: number, known: Progress, batch: ChangeBatch, contact: EpochMillis): Promise<boolean> {
     const { server, settings, runtime } = this.#options;
     const changes = batch.changes();
@@ -250,23 +257,27 @@ export class Replica {
   }
 
   async #apply(at: number, ops: readonly TxnOp[], progress: Progress): Promise<void> {
-    if (countOfFirst(ops, 0) < ops.length) await this.#beginLoad(at);
+    if (nextTransactionLength(ops, 0) < ops.length) await this.#beginLoad(at);
     await this.#write(ops);
     await this.#save(at, progress);
   }
 
-  /** If the disk cannot be written, rejects before clients lose the rows. */
+  /**
+   * Invalidates a stream before a load. If the disk cannot be written, it rejects first, so that
+   * clients can still read the old rows.
+   */
   async #beginLoad(at: number): Promise<void> {
     await this.#options.server.store.fresh("consistent", this.#cancel);
-    // The log may still have room when the disk has none.
+    // Test the disk with a write, because the Raft log may still have room on a full disk.
     await this.#save(at, this.#progress[at] ?? null);
     await this.#invalidate(at);
   }
 
   async #remove(stream: ReplicationStream, at: number): Promise<void> {
     if (this.#progress[at] !== null) await this.#invalidate(at);
-    await this.#write(await this.#removals([stream]));
-    // The rows must go even on a full disk, so the file may still have their cursor.
+    await this.#write(await this.#deleteOperations([stream]));
+    // On a full disk, an earlier attempt failed to remove the cursor from the file, and this one
+    // has deleted the rows anyway. Retry that save, so that no cursor refers to deleted rows.
     await this.#saving.catch(() => this.#save(at, null));
   }
 
@@ -275,7 +286,7 @@ export class Replica {
     return this.#save(at, null);
   }
 
-  async #removals(streams: readonly ReplicationStream[]): Promise<readonly TxnOp[]> {
+  async #deleteOperations(streams: readonly ReplicationStream[]): Promise<readonly TxnOp[]> {
     const { server, runtime } = this.#options;
     const all: (readonly TxnOp[])[] = [];
     for (const stream of streams)
@@ -287,7 +298,7 @@ export class Replica {
     const { server } = this.#options;
     for (let from = 0; from < ops.length; ) {
       if (this.#cancel.aborted) throw new AgentError("closed", { message: "The agent is stopping" });
-      const part = ops.slice(from, from + countOfFirst(ops, from));
+      const part = ops.slice(from, from + nextTransactionLength(ops, from));
       const result = await server.raft.write({ kind: "txn", ops: part, now: server.store.now() });
       const rejectReason =
         result.kind === "rejected" ? result.message : result.kind === "txn" ? result.errors[0]?.what : undefined;
@@ -307,7 +318,7 @@ export class Replica {
 }
 
 /** How many of the operations after `from` fit into one transaction. */
-function countOfFirst(ops: readonly TxnOp[], from: number): number {
+function nextTransactionLength(ops: readonly TxnOp[], from: number): number {
   let count = 0;
   let bytes = 0;
   for (const op of ops.slice(from, from + opsMax)) {

@@ -3,12 +3,18 @@ import { type CatalogReader, caseInsensitiveKey, foldCase, recordFromJson } from
 import { type Change, deepEqual, emptyBytes, fromBase64, type Steps, type TxnOp } from "../../core/plugin/mod.ts";
 import type { FollowSettings } from "./settings.ts";
 
-/** Rows with a cursor of their own: the keys below `prefix`, or else the catalog. */
+/**
+ * A set of rows that is replicated with its own cursor: the keys below `prefix` or, without a
+ * prefix, the nodes, services and checks.
+ */
 export interface ReplicationStream {
   readonly prefix?: string;
 }
 
-/** The fields of keys, and those that select other records. Each record has only its own. */
+/**
+ * The fields of a key, and the fields by which other records are selected. Each record has only
+ * those of its kind.
+ */
 interface Wire extends Readonly<Record<WireText, string>> {
   readonly Value: string | null;
   readonly ValueOmitted?: true;
@@ -24,7 +30,10 @@ export interface WireChange {
 /** At most one operation for each row, by {@link idOf}. */
 type Operations = Map<string, TxnOp>;
 
-/** A service's new name may select its checks, and a node's ID may pass to another node. */
+/**
+ * True if a change requires a full reload. For example, renaming a service may bring its checks
+ * into the selection, and a node's ID may move to another node.
+ */
 export function affectsOtherRows({ Kind: kind, Before: before, After: after }: WireChange): boolean {
   if (kind === "node" || kind === "service")
     return !!before && !!after && (before.Service !== after.Service || before.ID !== after.ID);
@@ -37,11 +46,14 @@ function hasServiceOf(catalog: CatalogReader, { Node: node, ServiceID: serviceId
   return result?.services.some(({ id }) => caseInsensitiveKey(id) === caseInsensitiveKey(serviceId)) === true;
 }
 
-/** The last state of each changed row. Applying it twice does no harm. A state has no `held`. */
+/**
+ * Returns one idempotent operation for each changed row, with its latest state. `catalog` is given
+ * for incremental changes, and omitted for a full state.
+ */
 export function* changesToTxnOperations(
   changes: readonly WireChange[],
   settings: FollowSettings,
-  held?: CatalogReader,
+  catalog?: CatalogReader,
 ): Steps<Operations> {
   const operations: Operations = new Map();
   for (const { Kind: kind, Before: before, After: after } of changes) {
@@ -49,8 +61,8 @@ export function* changesToTxnOperations(
     // A later change of the key brings its value.
     if (after?.ValueOmitted) continue;
     for (const [record, isSet] of [[before, false] as const, [after, true] as const]) {
-      const op = record === null ? undefined : settingOf(kind, record, settings, held);
-      if (op !== undefined) operations.set(idOf(op), isSet ? op : deleting(op));
+      const op = record === null ? undefined : setOperationOf(kind, record, settings, catalog);
+      if (op !== undefined) operations.set(idOf(op), isSet ? op : toDeletion(op));
     }
   }
   return operations;
@@ -71,16 +83,16 @@ export function* diffOperations(catalog: CatalogReader, stream: ReplicationStrea
   try {
     for (const item of long?.items() ?? (catalog.evaluate<"changes">(query).result as Iterable<unknown>)) {
       yield;
-      const held = item === undefined ? undefined : heldOf(item as Change);
-      if (held === undefined) continue;
-      const id = idOf(held);
+      const local = item === undefined ? undefined : localRowOperation(item as Change);
+      if (local === undefined) continue;
+      const id = idOf(local);
       const op = operations.get(id);
-      if (op === undefined) operations.set(id, deleting(held));
-      else if (op.on === "node" && held.on === "node" && (op.node.id !== held.node.id || op.node.node !== held.node.node)) {
+      if (op === undefined) operations.set(id, toDeletion(local));
+      else if (op.on === "node" && local.on === "node" && (op.node.id !== local.node.id || op.node.node !== local.node.node)) {
         // The catalog refuses another ID for a healthy node, and empties a node that it renames.
-        operations.set(`old ${id}`, deleting(held));
+        operations.set(`old ${id}`, toDeletion(local));
         replacedNodes.add(id);
-      } else if (!replacedNodes.has(parentsOf(op)[0] ?? "") && isHeld(op, held)) operations.delete(id);
+      } else if (!replacedNodes.has(parentsOf(op)[0] ?? "") && isUnchanged(op, local)) operations.delete(id);
     }
   } finally {
     long?.release();
@@ -88,7 +100,7 @@ export function* diffOperations(catalog: CatalogReader, stream: ReplicationStrea
   return operations;
 }
 
-/** Deletions come first, and a row is set after those that it names. */
+/** Deletions come first, and a row is set after the rows that it refers to. */
 export function orderOperations(operations: Operations): readonly TxnOp[] {
   const all = [...operations.values()];
   const of = (verb: string, tables: readonly string[]) =>
@@ -96,7 +108,7 @@ export function orderOperations(operations: Operations): readonly TxnOp[] {
   return [...of("delete", ["check", "service", "node", "kv"]), ...of("set", ["node", "service", "check", "kv"])];
 }
 
-const deleting = (op: TxnOp): TxnOp => ({ ...op, verb: "delete", ...(op.on === "kv" && { value: emptyBytes }) });
+const toDeletion = (op: TxnOp): TxnOp => ({ ...op, verb: "delete", ...(op.on === "kv" && { value: emptyBytes }) });
 const nodeId = (node: string): string => `node ${caseInsensitiveKey(node)}`;
 const serviceId = (node: string, id: string): string => `service ${caseInsensitiveKey(node, id)}`;
 
@@ -111,39 +123,51 @@ function parentsOf(op: TxnOp): readonly string[] {
   return [nodeId(op.node), ...(op.on === "check" && op.check.serviceId !== "" ? [serviceId(op.node, op.check.serviceId)] : [])];
 }
 
-const keySetting = { on: "kv", verb: "set", index: 0, session: "" } as const;
+const setKeyDefaults = { on: "kv", verb: "set", index: 0, session: "" } as const;
 
 /** The operation that would set a row of this catalog. */
-function heldOf({ kind, after }: Change): TxnOp | undefined {
+function localRowOperation({ kind, after }: Change): TxnOp | undefined {
   if (after === undefined) return undefined;
-  if (kind === "key") return { ...keySetting, key: after.key, value: after.value, flags: after.flags };
+  if (kind === "key") return { ...setKeyDefaults, key: after.key, value: after.value, flags: after.flags };
   if (kind === "node") return { on: "node", verb: "set", node: after };
   if (kind === "service") return { on: "service", verb: "set", node: after.node, service: after };
   return kind === "check" ? { on: "check", verb: "set", node: after.node, check: after } : undefined;
 }
 
-function isHeld(op: TxnOp, held: TxnOp): boolean {
+function isUnchanged(op: TxnOp, local: TxnOp): boolean {
   const fieldsOf = (of: TxnOp): object =>
     of.on === "kv" ? of : of.on === "node" ? of.node : of.on === "check" ? of.check : of.service;
-  const stored = fieldsOf(held) as Readonly<Record<string, unknown>>;
+  const stored = fieldsOf(local) as Readonly<Record<string, unknown>>;
   return Object.entries(fieldsOf(op)).every(([name, value]) => name === "modifyIndex" || deepEqual(value, stored[name]));
 }
 
 /** The operation that sets a record of the origin. Undefined if the record is not selected. */
-function settingOf(kind: string, wire: Wire, { kvPrefixes, services }: FollowSettings, held?: CatalogReader): TxnOp | undefined {
+function setOperationOf(
+  kind: string,
+  wire: Wire,
+  { kvPrefixes, services }: FollowSettings,
+  catalog?: CatalogReader,
+): TxnOp | undefined {
   const isSelected = (service: string) => services.includes("*") || services.includes(foldCase(service));
   if (kind === "key") return kvPrefixes.some((prefix) => wire.Key.startsWith(prefix)) ? keyOf(wire) : undefined;
   if (kind === "node") return nodeOf(wire);
   if (kind === "service" && isSelected(wire.Service))
     return { on: "service", verb: "set", node: wire.Node, service: { ...recordFromJson.service(wire), modifyIndex: 0 } };
   if (kind !== "check" && kind !== "output") return undefined;
-  return wire.ServiceID === "" || isSelected(wire.ServiceName) || !held || hasServiceOf(held, wire) ? checkOf(wire) : undefined;
+  return wire.ServiceID === "" || isSelected(wire.ServiceName) || !catalog || hasServiceOf(catalog, wire)
+    ? checkOf(wire)
+    : undefined;
 }
 
 function keyOf({ Key: key, Value: value, Flags: flags }: Wire): TxnOp {
   const decoded = fromBase64(value ?? "");
   if (!("bytes" in decoded)) throw new Error("the value of a key is not in base64");
-  return { ...keySetting, key, value: decoded.bytes, flags: Number.isSafeInteger(Number(flags)) ? Number(flags) : BigInt(flags) };
+  return {
+    ...setKeyDefaults,
+    key,
+    value: decoded.bytes,
+    flags: Number.isSafeInteger(Number(flags)) ? Number(flags) : BigInt(flags),
+  };
 }
 
 function nodeOf(wire: Wire): TxnOp {

@@ -1,4 +1,4 @@
-/** `acl.issue_agent_tokens`: a server makes the tokens of the clients that redeem a join code. */
+/** `acl.issue_agent_tokens`: a server creates a token for each client that redeems a join code. */
 
 import { type AgentIdentity, findAgentToken, newAgentToken } from "../../core/acl/tokens.ts";
 import { nameKey } from "../../core/agent/members/index-keys.ts";
@@ -24,7 +24,7 @@ export class ClientAgentTokenIssuer {
 
   /** The secret of the token that was made for this use of a join code, unless it was deleted. */
   secretOf(use: JoinCodeUse): string | undefined {
-    return this.#madeFor(use)?.secret;
+    return this.#tokenIssuedFor(use)?.secret;
   }
 
   /** Returns false if another node has the name. The catalog must be fresh. */
@@ -42,16 +42,16 @@ export class ClientAgentTokenIssuer {
       await this.#write({ kind: "aclPut", table: "tokens", index: 0, record });
       if (this.#find("client", name)?.id !== record.id) await this.#write({ kind: "aclDelete", table: "tokens", id: record.id });
     }
-    return this.#madeFor(use) !== undefined;
+    return this.#tokenIssuedFor(use) !== undefined;
   }
 
-  /** Frees the name of a use that was denied after `issue`. */
+  /** Deletes the token of a use that was denied after `issue`, which frees the node name. */
   async withdraw(use: JoinCodeUse): Promise<void> {
-    const token = this.#madeFor(use);
+    const token = this.#tokenIssuedFor(use);
     if (token !== undefined) await this.#write({ kind: "aclDelete", table: "tokens", id: token.id });
   }
 
-  #madeFor(use: JoinCodeUse): TokenRecord | undefined {
+  #tokenIssuedFor(use: JoinCodeUse): TokenRecord | undefined {
     const token = this.#find("client", use.node);
     return token?.description === descriptionOf(use) ? token : undefined;
   }

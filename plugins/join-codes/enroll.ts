@@ -5,8 +5,9 @@
  *   no record ──► record with a key pair ── redeem.ts, placement.ts ──► record with the settings
  *
  * The record is DATA/join-codes/ID.json. The key pair is durable before the first request, so a
- * lost answer or a crash costs no use. The settings replace it, and later starts ask nobody. The
- * cluster's CAs are beside it, in ID-ca.pem (security.ts).
+ * retry after a lost response or a crash does not count as another use of the code. The settings
+ * then replace the key pair, and later starts do not contact the issuer. The cluster's CAs are
+ * stored next to the record, in ID-ca.pem (security.ts).
  */
 
 import { type JoinCode, parseCode, rejectJoinCodeAsAddress } from "../../core/acl/join-code.ts";
@@ -26,23 +27,23 @@ interface EnrollOptions extends Pick<ConfigDefaultsContext, "settings" | "print"
   readonly inMemory: boolean;
 }
 
-type Chosen = Readonly<Record<string, Setting>>;
-/** `node` is a name that placement.ts has made up. A second request must have the same one. */
-type JoinRecord = { readonly pair: KeyPair; readonly node?: Setting | undefined } | { readonly settings: Chosen };
+type EnrolledSettings = Readonly<Record<string, Setting>>;
+/** `node` is a name that placement.ts generated. A retry must send the same name. */
+type JoinRecord = { readonly pair: KeyPair; readonly node?: Setting | undefined } | { readonly settings: EnrolledSettings };
 
 const addressKeys = ["start_join", "start_join_wan", "retry_join", "retry_join_wan"] as const;
 
-/** Rejects with `config-invalid` if the code is of no use, and with `storage-failed`. */
+/** Rejects with `config-invalid` if the code cannot be used, and with `storage-failed`. */
 export async function enroll({ runtime, sources, settings, print }: ConfigDefaultsContext): Promise<Settings> {
   for (const key of addressKeys) rejectJoinCodeAsAddress((settings.get(key) ?? []) as readonly string[]);
-  // The shell goes on after a failure within -join-code=$(consul invite).
+  // If the command in -join-code=$(consul invite) fails, the shell passes an empty value.
   if (sources.scalars.get("join_code") === "")
     throw configError("-join-code is empty. `consul invite` prints a code, and needs a running server");
   if (!settings.get("join_code")) return new Map();
   const code = parseCode(String(settings.get("join_code")));
-  // The first server at a rendezvous does begin the cluster.
-  const begins = sources.devMode || settings.get("bootstrap") === true || settings.get("bootstrap_expect") === 1;
-  if (begins && code.issuer.kind === "server")
+  // A rendezvous code is exempt, because the first server to use one starts the cluster.
+  const startsNewCluster = sources.devMode || settings.get("bootstrap") === true || settings.get("bootstrap_expect") === 1;
+  if (startsNewCluster && code.issuer.kind === "server")
     throw configError("The join code is for an existing cluster, but -dev and -bootstrap begin a new one. Leave them out");
   const { clock, crypto, host, streams, httpClient, openStorage, tls } = runtime;
   if (!host || !streams || !httpClient || !openStorage)
@@ -58,17 +59,17 @@ async function defaultsFromCode(code: JoinCode, options: EnrollOptions): Promise
   const storage = await runtime.openStorage(dataDir);
   const needs = aclAndTlsNeedsOf(settings, runtime.host, dataDir !== undefined);
   const stem = `join-codes/${id}`;
-  const kept = await keptOrRedeemed(code, { files: storage.files, stem, needs }, options).finally(() => storage.close());
-  const defaults: Settings = new Map(Object.entries(kept));
+  const enrolled = await loadOrRedeem(code, { files: storage.files, stem, needs }, options).finally(() => storage.close());
+  const defaults: Settings = new Map(Object.entries(enrolled));
   // The path is not kept, because the data directory may move.
-  if (kept["verify_outgoing"] === true && needs.wantsAuthorities) defaults.set("ca_file", `${dataDir}/${stem}-ca.pem`);
-  const datacenter = String(settings.get("datacenter") ?? kept["datacenter"]).toLowerCase();
-  if (datacenter !== kept["datacenter"])
+  if (enrolled["verify_outgoing"] === true && needs.wantsAuthorities) defaults.set("ca_file", `${dataDir}/${stem}-ca.pem`);
+  const datacenter = String(settings.get("datacenter") ?? enrolled["datacenter"]).toLowerCase();
+  if (datacenter !== enrolled["datacenter"])
     throw configError(
-      `The join code is for the datacenter "${kept["datacenter"]}", not "${datacenter}". Leave \`datacenter\` out`,
+      `The join code is for the datacenter "${enrolled["datacenter"]}", not "${datacenter}". Leave \`datacenter\` out`,
     );
-  // The machine may have got another address since.
-  if (!isOwnAddress(String(kept["bind_addr"]), runtime.host)) defaults.delete("bind_addr");
+  // The machine's address may have changed since the code was redeemed.
+  if (!isOwnAddress(String(enrolled["bind_addr"]), runtime.host)) defaults.delete("bind_addr");
   if (dataDir !== undefined && !settings.has("data_dir")) {
     print(`This agent keeps its data in ${dataDir}`);
     defaults.set("data_dir", dataDir);
@@ -76,32 +77,32 @@ async function defaultsFromCode(code: JoinCode, options: EnrollOptions): Promise
   return defaults;
 }
 
-async function keptOrRedeemed(
+async function loadOrRedeem(
   code: JoinCode,
   { files, stem, needs }: { readonly files: FileStore; readonly stem: string; readonly needs: AclAndTlsNeeds },
   { runtime, settings, print }: EnrollOptions,
-): Promise<Chosen> {
+): Promise<EnrolledSettings> {
   const name = `${stem}.json`;
-  const keep = (record: JoinRecord): Promise<void> => files.put(name, utf8(JSON.stringify(record, null, 2)));
+  const saveRecord = (record: JoinRecord): Promise<void> => files.put(name, utf8(JSON.stringify(record, null, 2)));
   const record = (await readRecord(files, name)) ?? { pair: await createKeyPair(runtime.crypto.web()) };
   if ("settings" in record) return record.settings;
   const nodeSettings = {
     ...(await chooseAddressPortsAndName(code.issuer, settings, runtime)),
     ...(record.node !== undefined && { node_name: record.node }),
   };
-  await keep({ pair: record.pair, node: nodeSettings.node_name });
+  await saveRecord({ pair: record.pair, node: nodeSettings.node_name });
   const node = String(settings.get("node_name") ?? nodeSettings.node_name ?? "").trim() || runtime.host.hostname();
   const grant = await redeem({ ...code, ...needs, pair: record.pair, node }, runtime, print);
   if (grant.tls !== undefined) await files.put(`${stem}-ca.pem`, utf8(grant.tls.authorities));
   const chosen = { ...nodeSettings, ...settingsOf(grant, code), ...aclAndTlsConfigFromGrant(grant, needs, node) };
-  await keep({ settings: chosen });
+  await saveRecord({ settings: chosen });
   print(`The join code admits this agent to the datacenter "${grant.datacenter}"`);
   return chosen;
 }
 
-function settingsOf(grant: JoinGrant, { issuer }: JoinCode): Chosen {
+function settingsOf(grant: JoinGrant, { issuer }: JoinCode): EnrolledSettings {
   const { datacenter, gossipKey, servers, hostNames = [], infrastructure, token } = grant;
-  // An agent that remembers the members comes back even if all of `servers` have been replaced.
+  // With `rejoin_after_leave`, the agent can rejoin even if all of `servers` have been replaced.
   const common = { datacenter, encrypt: gossipKey, rejoin_after_leave: true };
   if (issuer.kind === "server") return { ...common, retry_join: [...servers, ...hostNames] };
   return { ...common, atlas_join: true, atlas_endpoint: issuer.url, atlas_infrastructure: infrastructure, atlas_token: token };

@@ -1,4 +1,7 @@
-/** A server as the issuer of join codes. The log decides who gets the last use. */
+/**
+ * A server as the issuer of join codes. The order of the Raft log decides who gets a code's last
+ * use.
+ */
 
 import {
   createCode,
@@ -92,7 +95,7 @@ export class ServerJoinCodeIssuer {
 
   async redeem({ ID: id, Sealed }: RedeemRequest, caller: Address): Promise<RedeemResponse> {
     const { crypto, logger } = this.#options;
-    // Only a proven request causes a write, or a line in the log.
+    // Only a request that proves possession of the code causes a write or a log line.
     const request = await openRequest(crypto.web(), await this.#find(id), Sealed);
     if (request === undefined) return { Denied: "unknown" };
     const outcome = await this.#admit(id, request);
@@ -115,36 +118,38 @@ export class ServerJoinCodeIssuer {
     const { acl, tls, autoEncrypt } = agent.config;
     const grant = this.#grant();
     const record = await this.#find(id);
-    const issues = request.wantsToken && acl.issuesAgentTokens && record?.grantsToken === true;
-    // With the name in it, one use cannot fetch tokens for several names.
-    const granted = id + grant.gossipKey + (issues ? `/${request.use.node}` : "");
+    const issuesToken = request.wantsToken && acl.issuesAgentTokens && record?.grantsToken === true;
+    // The fingerprint covers the node name, so one use cannot fetch tokens for several names.
+    const granted = id + grant.gossipKey + (issuesToken ? `/${request.use.node}` : "");
     const use = { ...request.use, fingerprint: await deriveKey(crypto.web(), granted, "fingerprint") };
-    // A spent code or a recorded request must not let its holder write to the log, or try names.
+    // A used-up code or a replayed request must not cause a Raft write, or reveal which node names
+    // are taken.
     const expected = withJoinCodeUseCounted(record, use, store.now());
     if (typeof expected === "string") return expected;
-    const getsCertificate = autoEncrypt.allowTls && (issues || !request.wantsToken || !acl.isEnabled);
+    const getsCertificate = autoEncrypt.allowTls && (issuesToken || !request.wantsToken || !acl.isEnabled);
     if (request.wantsCertificate && tls.rpc.verifyIncoming && !getsCertificate) return "needs-tls";
-    if (issues && !request.isNameExact) return "name-invalid";
+    if (issuesToken && !request.isNameExact) return "name-invalid";
     if (expected !== record) {
-      // The token comes first. A counted use without one then means that an operator deleted it.
-      if (issues && !(await agentTokens.issue(use))) return "name-taken";
+      // Create the token before counting the use. If a counted use has no token, an operator must
+      // then have deleted it.
+      if (issuesToken && !(await agentTokens.issue(use))) return "name-taken";
       const denial = await this.#count(id, use);
-      if (denial !== undefined && issues) await agentTokens.withdraw(use);
+      if (denial !== undefined && issuesToken) await agentTokens.withdraw(use);
       if (denial !== undefined) return denial;
     }
-    const agentToken = issues ? agentTokens.secretOf(use) : "";
-    return agentToken === undefined ? "used-up" : { ...grant, ...this.#security(agentToken) };
+    const agentToken = issuesToken ? agentTokens.secretOf(use) : "";
+    return agentToken === undefined ? "used-up" : { ...grant, ...this.#aclAndTlsGrant(agentToken) };
   }
 
   async #count(id: string, use: JoinCodeUse): Promise<JoinCodeRejectReason | undefined> {
     const { store } = this.#options.server;
     if (await this.#write({ kind: "inviteUse", id, use, now: store.now() })) return undefined;
     const outcome = withJoinCodeUseCounted(await this.#find(id), use, store.now());
-    // If the code looks open here, the leader's clock is ahead of this server's.
+    // If the code still looks valid here, the leader's clock is ahead of this server's.
     return typeof outcome === "string" ? outcome : "expired";
   }
 
-  #security(agentToken: string): Pick<JoinGrant, "acl" | "tls"> {
+  #aclAndTlsGrant(agentToken: string): Pick<JoinGrant, "acl" | "tls"> {
     const { acl, tls, autoEncrypt, domain } = this.#options.agent.config;
     const { primaryDatacenter, defaultPolicy, issuesAgentTokens } = acl;
     const authorities = this.#options.server.tls.authorities.join("");

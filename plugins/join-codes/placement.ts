@@ -14,7 +14,7 @@ import type { EnrollRuntime } from "./redeem.ts";
 const portKeys = ["ports.http", "ports.dns", "ports.server", "ports.serf_lan", "ports.serf_wan"];
 /** The second agent of a machine gets 8510 for 8500, the third 8520. */
 const shiftStep = 10;
-/** Beyond this, ports of HTTP would meet those of DNS. */
+/** Beyond this, the HTTP ports would collide with the DNS ports. */
 const shiftMax = 90;
 const routeTimeout: Millis = 3000;
 const loopback = "127.0.0.1";
@@ -27,17 +27,17 @@ export async function chooseAddressPortsAndName(
 ): Promise<Record<string, string | number>> {
   const { host, streams, crypto } = runtime;
   const target = issuer.kind === "server" ? issuer.address : parseHttpUrl(issuer.url);
-  const isHere = isOnLoopback(issuer) || isOwnAddress(target.host, host);
-  if (!isHere) {
+  const isIssuerLocal = isOnLoopback(issuer) || isOwnAddress(target.host, host);
+  if (!isIssuerLocal) {
     const address = await addressTowards(target, streams);
     // The way to a rendezvous may lead through the internet, where gossip does not belong.
-    const isFit = address !== undefined && (issuer.kind === "server" || isPrivate(address));
+    const isSuitable = address !== undefined && (issuer.kind === "server" || isPrivate(address));
     // With an advertised address, Consul's default of all interfaces is sure to include it.
-    return isFit && !settings.has("advertise_addr") ? { bind_addr: address } : {};
+    return isSuitable && !settings.has("advertise_addr") ? { bind_addr: address } : {};
   }
   const address = isOwnAddress(target.host, host) ? target.host : loopback;
   const keys = portKeys.filter((key) => !settings.has(key));
-  // A server here is an agent, and is likely to have the default ports and name.
+  // An issuing server on this machine probably has the default ports and node name.
   for (let shift = issuer.kind === "server" ? shiftStep : 0; shift <= shiftMax; shift += shiftStep) {
     const ports = Object.fromEntries(keys.map((key) => [key, Number(defaultSettings.get(key)) + shift]));
     const wanted = Object.values(ports).flatMap((port) => [address, loopback].map((at) => ({ host: at, port })));

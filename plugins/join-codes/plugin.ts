@@ -43,17 +43,17 @@ function joinCodeRoutes({ agent, rpc }: InternalContext<undefined>): readonly Ro
     if (parseWriteOptions(request, agent).datacenter !== undefined)
       throw new HttpError(400, "Only the agents of a datacenter manage its join codes. Ask one of them");
   };
-  const admitted = (request: HttpRequest, permissions: readonly Permission[]) =>
+  const authorize = (request: HttpRequest, permissions: readonly Permission[]) =>
     authorizeRequest(agent, { token: parseWriteOptions(request, agent).token ?? "" }, permissions);
   const create = async (request: HttpRequest) => {
     const limits = readLimits(request);
-    const options = await admitted(request, permissionsToCreate);
+    const options = await authorize(request, permissionsToCreate);
     // The server checks too, but its error would reach a client agent without a code.
     const error = validateJoinCodeLimits(limits);
     if (error !== undefined) throw new AgentError("bad-request", { message: error });
     return rpc.call(createJoinCodeCall(limits), options);
   };
-  const list = async (request: HttpRequest) => rpc.call(listCall, await admitted(request, permissionsTo.inspect));
+  const list = async (request: HttpRequest) => rpc.call(listCall, await authorize(request, permissionsTo.inspect));
   return [
     {
       path: "/v1/operator/invites",
@@ -71,7 +71,7 @@ function joinCodeRoutes({ agent, rpc }: InternalContext<undefined>): readonly Ro
       needs: "inside",
       async handle(request) {
         refuseOtherDatacenter(request);
-        await rpc.call(revokeCall(request.rest), await admitted(request, permissionsTo.operate));
+        await rpc.call(revokeCall(request.rest), await authorize(request, permissionsTo.operate));
         return emptyReply();
       },
     },

@@ -31,8 +31,8 @@ import { redeemCall } from "./wire.ts";
 export type EnrollRuntime = Required<Pick<Runtime, "clock" | "crypto" | "host" | "streams" | "httpClient" | "openStorage">> &
   Pick<Runtime, "tls">;
 
-/** The delay after each attempt that got no answer. Together they outlast an election. */
-const pauses: readonly Millis[] = [100, 1000, 2000, 4000, 8000];
+/** The delay after each attempt that got no response. The total is longer than an election. */
+const retryDelays: readonly Millis[] = [100, 1000, 2000, 4000, 8000];
 const timeout: Millis = 10_000;
 const responseBytesMax = 16 * 1024;
 const failureLengthMax = 1000;
@@ -44,9 +44,11 @@ const denials: Readonly<Record<JoinCodeRejectReason, string>> = {
 };
 
 interface TlsEnrollment extends RedeemParameters {
-  /** Unless a grant brings TLS, a server with `verify_incoming` would not serve this agent. */
+  /**
+   * True if this agent needs TLS settings from the grant to use a server with `verify_incoming`.
+   */
   readonly lacksTls?: boolean;
-  /** The reason why no grant can bring this agent TLS, with the remedy. */
+  /** Why a grant cannot set up TLS for this agent, and how to fix that. */
   readonly tlsError?: string | undefined;
 }
 
@@ -84,7 +86,7 @@ export async function redeem(
     if (typeof outcome === "string") throw configError(explain(outcome, enrollment));
     if (!("error" in outcome)) return outcome;
     const failure = oneLine(`Cannot redeem the join code with ${describeIssuer(issuer)}: ${outcome.error}`, failureLengthMax);
-    const pause = pauses[attempt];
+    const pause = retryDelays[attempt];
     if (pause === undefined) {
       const remedy = isOnLoopback(issuer)
         ? `That is a loopback address, so the code works only on the ${issuer.kind}'s own machine`
@@ -109,7 +111,8 @@ async function tryRedeem(
       : { response: await sendToRendezvous(issuer.url, request, runtime), demandsTls: false };
   const outcome = await openResponse(web, enrollment, response);
   if (outcome === undefined) throw configError("the response does not come from the code's issuer");
-  // A grant without TLS is useless at such a server. The key pair may ask again at no cost.
+  // A grant without TLS is useless at such a server. A retry with the same key pair does not count
+  // as another use.
   return typeof outcome !== "string" && demandsTls && enrollment.lacksTls && outcome.tls === undefined ? "needs-tls" : outcome;
 }
 
@@ -129,8 +132,8 @@ async function sendToServer(
   } catch (error) {
     const { clock, streams, tls } = runtime;
     if (tls === undefined || !(error instanceof AgentError) || error.code !== "connection-closed") throw error;
-    // A server with `verify_incoming` hangs up on plain text. Its certificate needs no check,
-    // because the code seals both the request and the answer.
+    // A server with `verify_incoming` closes plain-text connections. Its certificate needs no
+    // check, because the code seals both the request and the answer.
     const stream = await streams.connect(address, { timeout });
     stream.write(Uint8Array.of(firstByte.tlsInsecure));
     const secure = await tls.wrap(stream, "client", { verifyPeer: false }).catch(() => Promise.reject(error));

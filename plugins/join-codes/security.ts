@@ -1,5 +1,5 @@
 /**
- * The ACLs and the TLS that a join code brings. A client gets the CAs and an agent token,
+ * The ACL and TLS settings that a join code provides. A client gets the CAs and an agent token,
  * with which `auto_encrypt` fetches its certificate. A server gets only settings: its certificate
  * lets it bypass all ACLs, so that must come from the holder of the CA's key.
  */
@@ -45,7 +45,7 @@ export function aclAndTlsNeedsOf(settings: Settings, host: Host, hasDataDir: boo
 export function aclAndTlsConfigFromGrant({ acl, tls }: JoinGrant, needs: AclAndTlsNeeds, node: string): Record<string, Setting> {
   const { isServer } = needs;
   return {
-    // A server without these would answer everybody.
+    // A server without these would not enforce ACLs.
     ...(acl && { "acl.enabled": true, acl_default_policy: acl.defaultPolicy, primary_datacenter: acl.primaryDatacenter }),
     ...(acl?.issuesAgentTokens && isServer && { "acl.issue_agent_tokens": true }),
     // The token fits this name only, and a host name may change.

@@ -1,4 +1,4 @@
-/** The end of a repair's way: the agent that owns the service or the check. */
+/** Runs a repair on the agent that owns the service or the check. */
 
 import { truncateOutput } from "../../core/agent/checks/output.ts";
 import { catalogSyncTokenOf } from "../../core/api/local.ts";
@@ -26,12 +26,12 @@ import { isEndpointBlocked, isWriteAllowedFrom } from "../http/access.ts";
 
 export interface RepairContext {
   readonly agent: AgentApi;
-  /** `rpc.acl` knows no default token, so other agents cannot act with that of this one. */
+  /** `rpc.acl` never falls back to the default token, so other agents cannot act with it. */
   readonly rpc: Rpc;
   readonly logger: Logger;
 }
 
-/** Redeems a request's proof. The argument is the `service` of a `Redemption`. */
+/** Redeems a request's proof. The argument is the `service` of a `RedeemProofRequest`. */
 type IsAllowed = (service: string | undefined) => Promise<boolean>;
 
 /** Other agents get this many bytes of a run's output, so that the answer fits into a call. */
@@ -41,7 +41,9 @@ const outputBytesMax = 16 * 1024;
 export async function runLocalRepair(owner: RepairContext, repair: Repair, token: string): Promise<RepairResult> {
   const { acl } = owner.rpc;
   const caller = await acl.resolve(token);
-  return confirmed(owner, repair, () => carryOut(owner, repair, token, () => acl.demand(caller, permissionFor(owner, repair))));
+  return withDeregistrationConfirmed(owner, repair, () =>
+    carryOut(owner, repair, token, () => acl.demand(caller, permissionFor(owner, repair))),
+  );
 }
 
 /**
@@ -53,24 +55,31 @@ export function runForwardedRepair(
   repair: Repair,
   isAllowed: IsAllowed | undefined,
 ): Promise<RepairResult> {
-  return confirmed(owner, repair, () => carryOutIfAllowed(owner, repair, isAllowed));
+  return withDeregistrationConfirmed(owner, repair, () => carryOutIfAllowed(owner, repair, isAllowed));
 }
 
-function confirmed({ agent }: RepairContext, { kind, id }: Repair, act: () => Promise<RepairResult>): Promise<RepairResult> {
+function withDeregistrationConfirmed(
+  { agent }: RepairContext,
+  { kind, id }: Repair,
+  act: () => Promise<RepairResult>,
+): Promise<RepairResult> {
   return kind === "service/deregister" ? confirmDeregistration(agent, { kind: "service", id }, act) : act();
 }
 
 async function carryOutIfAllowed(owner: RepairContext, repair: Repair, isAllowed: IsAllowed | undefined): Promise<RepairResult> {
   const { method, path } = httpRequestOf(repair);
   const rejectReason = rejectReasonOf(owner.agent.config, repair);
-  if (rejectReason !== undefined) throw refused(owner, rejectReason);
+  if (rejectReason !== undefined) throw refusalError(owner, rejectReason);
   if (isAllowed === undefined && owner.agent.config.acl.isEnabled)
-    throw refused(owner, "no server has authorised the request. Send it to an agent of the same release that has ACLs enabled");
+    throw refusalError(
+      owner,
+      "no server has authorised the request. Send it to an agent of the same release that has ACLs enabled",
+    );
   const needed = isAllowed === undefined ? permissionFor(owner, repair) : await confirmedPermission(owner, repair, isAllowed);
   if (repair.enable === true) await requireOwnToken(owner, repair, needed);
   const { at, runs } = await carryOut(owner, repair, "", () => {
     if (!deepEqual(permissionFor(owner, repair), needed))
-      throw refused(owner, `${goQuote(repair.id)} was replaced meanwhile. Try again`);
+      throw refusalError(owner, `${goQuote(repair.id)} was replaced meanwhile. Try again`);
   });
   if (method !== "GET")
     owner.logger.log("info", "Carried out a request of another agent", { url: path, via: repair.via?.join(",") });
@@ -81,7 +90,7 @@ async function carryOutIfAllowed(owner: RepairContext, repair: Repair, isAllowed
 function rejectReasonOf(config: AgentConfig, repair: Repair): string | undefined {
   const { method, path } = httpRequestOf(repair);
   const { node, via = [] } = repair;
-  // This agent may have taken over the address of a member that the caller still holds to be alive.
+  // This agent may have taken over the address of a member that the caller still considers alive.
   if (caseInsensitiveKey(node) !== caseInsensitiveKey(config.nodeName)) return `the request is meant for ${goQuote(node)}`;
   if (config.disableRemoteRepair) return "disable_remote_repair is set, so only its own HTTP API can do this";
   if (isEndpointBlocked(config, path)) return `its block_endpoints cover ${path}`;
@@ -91,7 +100,7 @@ function rejectReasonOf(config: AgentConfig, repair: Repair): string | undefined
   return forbidden === undefined ? undefined : `its allow_write_http_from does not include ${forbidden}`;
 }
 
-function refused({ agent }: RepairContext, reason: string): AgentError {
+function refusalError({ agent }: RepairContext, reason: string): AgentError {
   return new AgentError("permission-denied", { message: `The agent ${goQuote(agent.config.nodeName)} refuses: ${reason}.` });
 }
 
@@ -100,13 +109,13 @@ function permissionFor({ agent }: RepairContext, repair: Repair): Permission {
   const { kind, id } = repair;
   if (kind === "maintenance") return permissionForLocalNode(agent, "write");
   if (kind.startsWith("check/")) return permissionForLocalCheck(agent, aclActionOf(repair), id);
-  if (!agent.local.services.has(id) && id === "consul" && agent.config.server) throw serversOwn();
+  if (!agent.local.services.has(id) && id === "consul" && agent.config.server) throw consulServiceError();
   return permissionForLocalService(agent, "write", id);
 }
 
 /** Like `permissionFor`. Without a valid proof, the sender does not learn whether the ID exists. */
 async function confirmedPermission(owner: RepairContext, repair: Repair, isAllowed: IsAllowed): Promise<Permission> {
-  const unconfirmed = refused(owner, "the servers did not confirm that the request is authorized");
+  const unconfirmed = refusalError(owner, "the servers did not confirm that the request is authorized");
   let needed: Permission;
   try {
     needed = permissionFor(owner, repair);
@@ -117,7 +126,10 @@ async function confirmedPermission(owner: RepairContext, repair: Repair, isAllow
   throw unconfirmed;
 }
 
-/** Maintenance that this agent cannot tell the catalog would succeed, and turn no traffic away. */
+/**
+ * Requires that this agent's own token can sync the maintenance to the catalog. Otherwise the
+ * request would succeed, but traffic would still reach the node or service.
+ */
 async function requireOwnToken(owner: RepairContext, { kind, id }: Repair, needed: Permission): Promise<void> {
   const { local, tokens } = owner.agent;
   const service = kind === "maintenance" ? undefined : local.services.get(id);
@@ -132,20 +144,21 @@ async function requireOwnToken(owner: RepairContext, { kind, id }: Repair, neede
   const remedy =
     service === undefined ? "Run `consul acl set-agent-token agent` there" : "Register the service with such a token";
   const reason = `it has no token with ${needed.resource}:write to put the maintenance into the catalog`;
-  throw refused(owner, `${reason}. ${remedy}, or use that agent's own HTTP API`);
+  throw refusalError(owner, `${reason}. ${remedy}, or use that agent's own HTTP API`);
 }
 
 /**
- * `permit` throws to forbid the repair. `token` sends the change to the catalog, unless it is "".
+ * `checkPermission` throws to deny the repair. Unless `token` is "", it is used to sync the change
+ * to the catalog.
  */
 async function carryOut(
   { agent: { local } }: RepairContext,
   repair: Repair,
   token: string,
-  permit: () => void,
+  checkPermission: () => void,
 ): Promise<RepairResult> {
   const { kind, id, enable = false, reason = "" } = repair;
-  permit();
+  checkPermission();
   switch (kind) {
     case "check/runs":
       return { at: "agent", runs: local.checkRuns(id) };
@@ -155,17 +168,17 @@ async function carryOut(
       await local.setNodeMaintenance(enable, reason, token);
       return { at: "agent" };
     case "service/maintenance":
-      await local.setServiceMaintenance(id, enable, reason, token, permit);
+      await local.setServiceMaintenance(id, enable, reason, token, checkPermission);
       return { at: "agent" };
     case "service/deregister":
-      await local.deregisterService(id, permit, token);
+      await local.deregisterService(id, checkPermission, token);
       return { at: "agent" };
     default:
       return unreachable(kind);
   }
 }
 
-function serversOwn(): AgentError {
+function consulServiceError(): AgentError {
   const message = 'The service "consul" stands for the server itself. Put the node into maintenance, or let the server leave.';
   return new AgentError("bad-request", { message });
 }

@@ -41,7 +41,7 @@ async function serve(context: RepairAuditContext, repairs: RepairDispatcher, req
   const wanted = readPath(request.rest);
   const { method, path } = httpRequestOf(wanted);
   if (isEndpointBlocked(agent.config, path)) return endpointBlockedReply;
-  // A change that came as a GET would get past `allow_write_http_from`.
+  // A write that is sent as a GET would bypass `allow_write_http_from`.
   if (request.method !== method) throw new HttpError(405, `method ${request.method} not allowed`, ["Allow", `OPTIONS,${method}`]);
   refuseNamespace(request);
   const repair = {
@@ -62,7 +62,10 @@ function readPath(rest: string): Pick<Repair, "kind" | "node" | "id"> {
   return { kind: kind as Repair["kind"], node, id };
 }
 
-/** To other agents, such a client has the address of this agent. `host` is "" on a Unix socket. */
+/**
+ * To other agents, a local HTTP client has the address of this agent. `host` is "" on a Unix
+ * socket.
+ */
 function isOnThisMachine(host: string): boolean {
   const ip = parseUnmappedIp(host);
   return ip === undefined ? host === "" : inNetworks(ip, loopback);

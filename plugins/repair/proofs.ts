@@ -1,9 +1,10 @@
 /**
  * A server's authorisation of repairs. The caller's token stays here, and the owner gets a proof.
  *
- * A proof is a random secret in the memory of the server that issued it. It holds for one repair,
- * can be redeemed once, and ends with the call that carries it. So it is of no further use to the
- * owner, or to anybody who overhears it. The number of calls bounds the number of proofs.
+ * A proof is a random secret in the memory of the server that issued it. It is valid for one
+ * repair, can be redeemed once, and expires with the call that carries it. So it is of no further
+ * use to the owner, or to anybody who overhears it. The number of calls bounds the number of
+ * proofs.
  */
 
 import type { Caller } from "../../core/acl/acl.ts";
@@ -21,7 +22,7 @@ export interface AuthorizationProof {
   readonly secret: string;
 }
 
-/** The owner's question to the issuer of a proof: may its caller have this repair carried out? */
+/** The owner sends this to the issuer of a proof, to check that the caller may run the repair. */
 export interface RedeemProofRequest {
   readonly proof: AuthorizationProof;
   readonly repair: Repair;
@@ -30,7 +31,7 @@ export interface RedeemProofRequest {
    * has nothing with that ID, and asks only whether the proof is valid.
    */
   readonly service: string | undefined;
-  /** Set by a server that passes the question on, so that it cannot go round in a circle. */
+  /** Set by a server that forwards the request, to prevent a forwarding loop. */
   readonly isForwarded?: boolean;
 }
 
@@ -62,9 +63,9 @@ export class AuthorizationProofIssuer {
   async authorize<Result>(repair: Repair, token: string, send: (proof: AuthorizationProof) => Promise<Result>): Promise<Result> {
     const { nodeId, crypto, acl } = this.#options;
     const caller = await acl.resolve(token);
-    // Unauthorized callers must not use up the calls, or tell by the time of the answer that a node
-    // exists.
-    if (!mayConcern(caller.authorizer, repair)) throw deniedOrMissing(caller, repair);
+    // Unauthorized callers must not use up the limit on concurrent calls, or learn from the
+    // response time that a node exists.
+    if (!mayReadAnythingOnNode(caller.authorizer, repair)) throw deniedOrMissing(caller, repair);
     const secret = uuid(crypto);
     const pending: Pending = { repair, caller };
     this.#pending.set(secret, pending);
@@ -93,8 +94,8 @@ export class AuthorizationProofIssuer {
     const { authorizer } = caller;
     const seesNode = authorizer.allows("node", "read", repair.node);
     if (needed === undefined) {
-      // If only missing things were answered with 404, a denial would show that a hidden one
-      // exists.
+      // A token that cannot read everything gets the same error for missing and for hidden records.
+      // Otherwise a denial would reveal that a hidden record exists.
       const seesAll =
         authorizer.allowsAll("node", "read") && (repair.kind === "maintenance" || authorizer.allowsAll("service", "read"));
       return (hasErrorCode(error, "not-found") ? seesAll : seesNode) ? error : deniedOrMissing(caller, repair);
@@ -105,8 +106,8 @@ export class AuthorizationProofIssuer {
   }
 }
 
-/** False if the token can have no permission to anything on the node. */
-function mayConcern(authorizer: Authorizer, { node }: Repair): boolean {
+/** False if the token can read neither the node nor any service. */
+function mayReadAnythingOnNode(authorizer: Authorizer, { node }: Repair): boolean {
   return (
     authorizer.allows("node", "read", node) ||
     authorizer.allows("service", "read", "") ||

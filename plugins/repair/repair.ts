@@ -9,9 +9,9 @@
  *
  * No leader is needed. A service that no live agent has is removed from the catalog instead.
  *
- * Invariant: a token reaches only servers, and only the agent that its holder asked may store it.
+ * Invariant: a token reaches only servers, and only the agent that the caller used may store it.
  *
- *   proofs.ts  how a server authorises a repair      owner.ts   whether the owner obeys, and what it does
+ *   proofs.ts  how a server authorises a repair      owner.ts   the owner checks and runs a repair
  *   wire.ts    the requests and replies
  */
 
@@ -43,7 +43,9 @@ export interface RepairDispatcherOptions extends RepairContext {
   readonly crypto: Crypto;
 }
 
-/** Each text goes on after "The agent NAME". An answer is a failure only if it is empty. */
+/**
+ * Each text continues "The agent NAME". A completed call has failed only if its response is empty.
+ */
 const failures: Readonly<Record<CallOutcome["kind"], readonly [ErrorCode, string]>> = {
   completed: ["not-supported", 'runs without the plugin "repair". Use its own HTTP API.'],
   foreign: ["not-supported", "is an original Consul, which does not accept requests from other agents. Use its own HTTP API."],
@@ -70,11 +72,11 @@ export class RepairDispatcher implements RepairApi {
     const datacenter = options.datacenter || config.datacenter;
     if (datacenter === config.datacenter) {
       if (caseInsensitiveKey(repair.node) === caseInsensitiveKey(config.nodeName))
-        return this.#orInCatalog(repair, options, runLocalRepair(this.#options, repair, options.token));
-      if (config.server || !config.acl.isEnabled) return this.#toOwner(repair, options);
+        return this.#withCatalogFallback(repair, options, runLocalRepair(this.#options, repair, options.token));
+      if (config.server || !config.acl.isEnabled) return this.#sendToOwner(repair, options);
     }
     try {
-      return await this.#options.rpc.call(repairCall(through(repair, config.advertiseAddr)), { ...options, datacenter });
+      return await this.#options.rpc.call(repairCall(appendHop(repair, config.advertiseAddr)), { ...options, datacenter });
     } catch (error) {
       if (!hasErrorCode(error, "unknown-method")) throw error;
       const message = `The route to ${goQuote(repair.node)} goes through a server that cannot forward this request: an original Consul, or one without the plugin. Use the HTTP API of that node's own agent.`;
@@ -84,17 +86,17 @@ export class RepairDispatcher implements RepairApi {
 
   /** Takes a repair that has arrived at this server's RPC port. */
   onForwarded(repair: Repair, token: string): Promise<RepairResult> {
-    return this.#toOwner(repair, { token });
+    return this.#sendToOwner(repair, { token });
   }
 
   /** Answers another member of the LAN pool. Never rejects. */
   async onCall(request: Bytes, callerAddress: string): Promise<Bytes> {
-    const carryOut = (args: Fields) => this.#forOthers(through(decodeRepair(args), callerAddress), decodeProof(args));
+    const carryOut = (args: Fields) => this.#runForwarded(appendHop(decodeRepair(args), callerAddress), decodeProof(args));
     const response = encode(await runAndEncodeReply(() => carryOut(new Fields(decode(request)))));
     return response.length <= callBytesMax ? response : encode(errorReply(tooLarge("response")));
   }
 
-  /** Answers for a proof of this server, and passes the question about any other one on. */
+  /** Redeems a proof that this server issued, and forwards any other proof to its issuer. */
   async redeem(redemption: RedeemProofRequest): Promise<boolean> {
     const { agent, rpc, server } = this.#options;
     const { issuer } = redemption.proof;
@@ -103,12 +105,12 @@ export class RepairDispatcher implements RepairApi {
     return server.callServer(issuer, redeemProofCall({ ...redemption, isForwarded: true }), redemptionTimeout);
   }
 
-  #forOthers(repair: Repair, proof: AuthorizationProof): Promise<RepairResult> {
+  #runForwarded(repair: Repair, proof: AuthorizationProof): Promise<RepairResult> {
     const isAllowed = proof.secret === "" ? undefined : (service: string | undefined) => this.redeem({ proof, repair, service });
     return runForwardedRepair(this.#options, repair, isAllowed);
   }
 
-  async #toOwner(given: Repair, options: WriteOptions): Promise<RepairResult> {
+  async #sendToOwner(given: Repair, options: WriteOptions): Promise<RepairResult> {
     const { cluster, config } = this.#options.agent;
     // The catalog ignores the case of names, and gossip does not.
     const named = cluster.members("lan").filter(({ name }) => caseInsensitiveKey(name) === caseInsensitiveKey(given.node));
@@ -117,10 +119,10 @@ export class RepairDispatcher implements RepairApi {
     const send = async (proof: AuthorizationProof): Promise<RepairResult> => {
       if (member?.status !== "alive") {
         if (mayUseCatalog(repair)) return this.#removeFromCatalog(repair, options);
-        throw noAgent(repair.node, member);
+        throw noAgentError(repair.node, member);
       }
       const isSelf = member.name === config.nodeName;
-      return this.#orInCatalog(repair, options, isSelf ? this.#forOthers(repair, proof) : this.#call(repair, proof));
+      return this.#withCatalogFallback(repair, options, isSelf ? this.#runForwarded(repair, proof) : this.#call(repair, proof));
     };
     return config.acl.isEnabled ? this.#proofs.authorize(repair, options.token ?? "", send) : send(noProof);
   }
@@ -134,8 +136,8 @@ export class RepairDispatcher implements RepairApi {
     throw new AgentError(code, { message: `The agent ${goQuote(repair.node)} ${text}` });
   }
 
-  /** Turns to the catalog if the owner does not have the service. */
-  async #orInCatalog(repair: Repair, options: WriteOptions, atOwner: Promise<RepairResult>): Promise<RepairResult> {
+  /** Removes the service from the catalog if the owner does not have it. */
+  async #withCatalogFallback(repair: Repair, options: WriteOptions, atOwner: Promise<RepairResult>): Promise<RepairResult> {
     try {
       return await atOwner;
     } catch (error) {
@@ -159,11 +161,11 @@ function mayUseCatalog({ kind, sparesCatalog }: Repair): boolean {
   return kind === "service/deregister" && sparesCatalog !== true;
 }
 
-function through(repair: Repair, address: string): Repair {
+function appendHop(repair: Repair, address: string): Repair {
   return { ...repair, via: [...(repair.via ?? []), address] };
 }
 
-function noAgent(node: string, member: Member | undefined): AgentError {
+function noAgentError(node: string, member: Member | undefined): AgentError {
   if (member === undefined)
     return new AgentError("not-found", { message: `No agent is named ${goQuote(node)}. \`consul members\` lists all agents.` });
   const message = `The agent ${goQuote(node)} cannot be contacted: its status is "${member.status}". Start it again, or remove the node.`;
