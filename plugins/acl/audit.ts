@@ -35,8 +35,9 @@ export async function auditAclRequest<Result>(
 }
 
 /**
- * An accessor ID is complete only if it comes from a stored token, because people send a secret in
- * its place by mistake. The legacy API names tokens by their secrets, so admin.ts adds its targets.
+ * An accessor ID is logged in full only if it comes from a stored token, because people send a
+ * secret in its place by mistake. The legacy API names tokens by their secrets, so admin.ts adds
+ * its targets.
  */
 function targetsOf(request: AclRequest, stored: Named | undefined): readonly AuditTarget[] {
   const storedToken = (action: string): AuditTarget[] => (stored === undefined ? [] : [aclTarget("tokens", stored, action)]);

@@ -15,16 +15,16 @@ const unnamed = "\uffff";
 
 export class AclExplainer {
   readonly #subject: Caller;
-  readonly #counting: readonly TokenRuleSource[];
-  readonly #remote: readonly TokenRuleSource[];
+  readonly #localSources: readonly TokenRuleSource[];
+  readonly #remoteSources: readonly TokenRuleSource[];
   /** The merged rules by their subject, as they were written. */
   readonly #written = new Map<string, Rule>();
   readonly #effective: readonly Rule[];
 
   private constructor(subject: Caller, datacenter: string, sources: readonly TokenRuleSource[], effective: readonly Rule[]) {
     this.#subject = subject;
-    this.#counting = sources.filter((source) => appliesInDatacenter(source, datacenter));
-    this.#remote = sources.filter((source) => !appliesInDatacenter(source, datacenter));
+    this.#localSources = sources.filter((source) => appliesInDatacenter(source, datacenter));
+    this.#remoteSources = sources.filter((source) => !appliesInDatacenter(source, datacenter));
     this.#effective = effective;
   }
 
@@ -32,15 +32,15 @@ export class AclExplainer {
     const { grants } = subject;
     const merged = grants === undefined ? [] : yield* mergeRules(yield* tokenRulesInDatacenter(grants, datacenter));
     const effective = merged.filter(({ resource }) => resource !== "intention").concat(yield* withImpliedIntentions(merged));
-    const advice = new AclExplainer(subject, datacenter, grants === undefined ? [] : yield* ruleSourcesOf(grants), effective);
-    yield* visitAll(merged, (rule) => advice.#written.set(ruleKeyOf(rule), rule));
-    return advice;
+    const explainer = new AclExplainer(subject, datacenter, grants === undefined ? [] : yield* ruleSourcesOf(grants), effective);
+    yield* visitAll(merged, (rule) => explainer.#written.set(ruleKeyOf(rule), rule));
+    return explainer;
   }
 
   *explain(permission: Permission): Steps<AclDecisionExplanation> {
     const { isAllowed, rule } = this.#subject.authorizer.decide(permission);
     const decision = { AccessorID: this.#subject.accessor, ...authorizationRequestOf(permission), Allow: isAllowed };
-    const [unreadable] = this.#unreadable();
+    const [unreadable] = this.#parseErrorNotes();
     if (unreadable !== undefined) return { ...decision, Reason: unreadable, Rule: "", Sources: [], WouldAllow: "", Notes: [] };
     const written = rule && this.#asWritten(rule);
     const missing = isAllowed ? [] : this.#missing(permission);
@@ -54,16 +54,16 @@ export class AclExplainer {
         Role: role,
       })),
       WouldAllow: yield* this.#text(missing),
-      Notes: isAllowed ? [] : [...(yield* this.#obstacles(missing)), ...this.#misplaced(permission)],
+      Notes: isAllowed ? [] : [...(yield* this.#denyRuleNotes(missing)), ...this.#otherDatacenterNotes(permission)],
     };
   }
 
   /** The least-privilege rules that allow all of `denied`. No name is widened to a prefix. */
   *suggest(denied: readonly Permission[]): Steps<PolicySuggestion> {
     const distinct = new Map(denied.map((permission) => [JSON.stringify(authorizationRequestOf(permission)), permission]));
-    const open = [...distinct.values()].filter((permission) => !this.#subject.authorizer.decide(permission).isAllowed);
+    const stillDenied = [...distinct.values()].filter((permission) => !this.#subject.authorizer.decide(permission).isAllowed);
     const missing: Rule[][] = [];
-    for (const permission of open) {
+    for (const permission of stillDenied) {
       missing.push(this.#missing(permission));
       yield;
     }
@@ -72,8 +72,8 @@ export class AclExplainer {
     const isImplied = (rule: Rule): boolean =>
       this.#asWritten(rule) === undefined && trees.some((tree) => tree !== rule && covers(tree, rule));
     const rules = merged.filter((rule) => !isImplied(rule));
-    const unreadable = this.#unreadable();
-    const Notes = unreadable.length > 0 ? unreadable : yield* this.#obstacles(rules);
+    const unreadable = this.#parseErrorNotes();
+    const Notes = unreadable.length > 0 ? unreadable : yield* this.#denyRuleNotes(rules);
     if (rules.some(({ resource, level }) => resource === "acl" && level === "write")) {
       Notes.push('With acl = "write", the token can give itself every other right.');
     }
@@ -83,22 +83,25 @@ export class AclExplainer {
     return {
       AccessorID: this.#subject.accessor,
       Rules: yield* this.#text(rules),
-      Denied: open.map(authorizationRequestOf),
+      Denied: stillDenied.map(authorizationRequestOf),
       Notes,
     };
   }
 
-  /** A whole tree also needs a rule against each weaker rule inside it. */
+  /**
+   * The rules to add. Write access to a prefix must also override each weaker rule under that
+   * prefix.
+   */
   #missing(permission: Permission): Rule[] {
     const { resource, action, name = "" } = permission;
     const level = action === "write-prefix" ? "write" : action;
-    if (!isAboutTree(permission)) return [{ resource, name, isPrefix: false, level }];
+    if (!coversManyNames(permission)) return [{ resource, name, isPrefix: false, level }];
     const tree: Rule = { resource, name: action === "write-prefix" ? name : "", isPrefix: true, level };
     const inside = level === "write" ? this.#effective.filter((rule) => covers(tree, rule) && !permits(rule, level)) : [];
     return [tree, ...inside.map((rule) => ({ ...rule, level }))];
   }
 
-  *#obstacles(missing: readonly Rule[]): Steps<string[]> {
+  *#denyRuleNotes(missing: readonly Rule[]): Steps<string[]> {
     const notes: string[] = [];
     for (const wanted of yield* mergeRules(missing)) {
       yield;
@@ -113,15 +116,15 @@ export class AclExplainer {
     return notes;
   }
 
-  #misplaced({ resource, action, name = "" }: Permission): string[] {
-    return this.#remote
+  #otherDatacenterNotes({ resource, action, name = "" }: Permission): string[] {
+    return this.#remoteSources
       .filter(({ rules }) => rules?.some((rule) => covers(rule, { resource, name }) && permits(rule, action)))
       .slice(0, notesMax)
       .map((source) => `The ${sourceText(source)} has a rule for this, but counts only in ${source.datacenters.join(", ")}.`);
   }
 
-  #unreadable(): string[] {
-    return this.#counting
+  #parseErrorNotes(): string[] {
+    return this.#localSources
       .filter(({ rules }) => rules === undefined)
       .map(
         (source) =>
@@ -129,7 +132,9 @@ export class AclExplainer {
       );
   }
 
-  /** An implied rule about intentions was written as one about its service. */
+  /**
+   * Finds a rule as it was written. An implied intention rule comes from the rule for its service.
+   */
   #asWritten(rule: Rule): Rule | undefined {
     return (
       this.#written.get(ruleKeyOf(rule)) ??
@@ -139,32 +144,35 @@ export class AclExplainer {
 
   #sourcesOf(written: Rule): readonly TokenRuleSource[] {
     const isSame = (rule: Rule): boolean => rule.level === written.level && ruleKeyOf(rule) === ruleKeyOf(written);
-    return this.#counting.filter(({ rules }) => rules?.some(isSame));
+    return this.#localSources.filter(({ rules }) => rules?.some(isSame));
   }
 
-  /** One block rules a service and its intentions, so a new block must keep its other half. */
+  /**
+   * Formats rules as HCL. One block covers both a service and its intentions, so a block that
+   * changes one of the two must preserve the access to the other.
+   */
   *#text(rules: readonly Rule[]): Steps<string> {
     const stated = new Set(rules.map(ruleKeyOf));
-    const mayWrite = (half: Rule): boolean =>
-      rules.some((rule) => rule.level === "write" && rule.isPrefix && covers(rule, half)) ||
+    const mayWrite = (counterpart: Rule): boolean =>
+      rules.some((rule) => rule.level === "write" && rule.isPrefix && covers(rule, counterpart)) ||
       this.#subject.authorizer.allows(
-        half.resource,
+        counterpart.resource,
         "write",
-        half.isPrefix || half.name === "*" ? half.name + unnamed : half.name,
+        counterpart.isPrefix || counterpart.name === "*" ? counterpart.name + unnamed : counterpart.name,
       );
-    const halves = rules.flatMap((rule): Rule[] => {
+    const counterparts = rules.flatMap((rule): Rule[] => {
       if (rule.resource !== "service" && rule.resource !== "intention") return [];
-      const half: Rule = { ...rule, resource: rule.resource === "service" ? "intention" : "service", level: "write" };
-      if (stated.has(ruleKeyOf(half))) return [];
-      const written = this.#asWritten(half);
-      if (half.resource === "intention") return written === undefined && mayWrite(half) ? [half] : [];
-      return [written ?? (mayWrite(half) ? half : { ...half, level: "read" })];
+      const counterpart: Rule = { ...rule, resource: rule.resource === "service" ? "intention" : "service", level: "write" };
+      if (stated.has(ruleKeyOf(counterpart))) return [];
+      const written = this.#asWritten(counterpart);
+      if (counterpart.resource === "intention") return written === undefined && mayWrite(counterpart) ? [counterpart] : [];
+      return [written ?? (mayWrite(counterpart) ? counterpart : { ...counterpart, level: "read" })];
     });
-    return rulesText(yield* mergeRules([...rules, ...halves]));
+    return rulesText(yield* mergeRules([...rules, ...counterparts]));
   }
 }
 
-function isAboutTree({ resource, action, name }: Permission): boolean {
+function coversManyNames({ resource, action, name }: Permission): boolean {
   return action === "write-prefix" || (resource === "intention" && name === "*");
 }
 
@@ -186,7 +194,7 @@ function defaultReason({ resource }: Permission, isAllowed: boolean): string {
 function ruleReason(permission: Permission, rule: Rule): string {
   const effect = rule.level === "deny" ? "denies" : `gives ${permits(rule, permission.action) ? "" : "only "}"${rule.level}"`;
   if (permission.name === undefined) return `The rule for "${rule.resource}" ${effect}.`;
-  if (isAboutTree(permission)) return `A rule that applies to some or all of these names ${effect}.`;
+  if (coversManyNames(permission)) return `A rule that applies to some or all of these names ${effect}.`;
   return `The rule ${rule.isPrefix ? "with the longest matching prefix" : "for exactly this name"} ${effect}.`;
 }
 

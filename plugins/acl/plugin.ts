@@ -6,7 +6,7 @@
  *
  *   requests.ts   what can be asked       records.ts              lookups and built-in records
  *   login/        verifies credentials    leader/                 built-in records, expiry, replication
- *   explain.ts    explain and suggest     permission-queries.ts   their shapes
+ *   explain.ts    explain and suggest     authorization.ts        their types
  *   legacy.ts     tokens of Consul 1.3    server-token.ts         a server's own agent token
  */
 
@@ -82,7 +82,7 @@ const withoutToken: ReadonlySet<AclRequest["kind"]> = new Set(["bootstrap", "log
 function withAgentTokens(admin: AclAdminApi, tokens: AgentTokensApi): AclAdminApi {
   return {
     async perform(request, options) {
-      // An unauthenticated caller must not end the default token, on which all other callers
+      // An unauthenticated caller must not log out the default token, on which all other callers
       // depend.
       const isAnonymous = withoutToken.has(request.kind) || (request.kind === "logout" && !options?.token);
       return admin.perform(request, { ...options, token: isAnonymous ? "" : tokens.toSend(options?.token) });

@@ -1,4 +1,4 @@
-/** Finds and completes records, and has those with which every cluster begins. */
+/** Finds and completes records, and defines the built-in ones. */
 
 import { managementPolicyId, readOnlyPolicyId } from "../../core/acl/acl.ts";
 import { hashSecret } from "../../core/acl/secrets.ts";

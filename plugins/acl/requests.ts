@@ -42,7 +42,7 @@ export type AclRequest =
       readonly authMethod: string;
       readonly bearer: string;
       readonly meta: StringMap;
-      /** The IP address of the caller, by which logins take turns. It is not sent on. */
+      /** The IP address of the caller, for fair queueing of logins. It is not forwarded. */
       readonly source?: string;
     }
   /** Deletes the caller's token, if a login made it. */

@@ -33,7 +33,7 @@ export class ServerTokenIssuer {
   readonly #options: IssuerOptions;
   readonly #self: AgentIdentity;
   #unwatch: Unwatch | undefined;
-  /** Set from the plan to create this server's token until the end of that attempt. */
+  /** Set while an attempt to create this server's token is scheduled or running. */
   #attempt: Timer | undefined;
 
   constructor(options: IssuerOptions) {
@@ -45,8 +45,8 @@ export class ServerTokenIssuer {
   start(): void {
     const { config, catalog } = this.#options;
     if (!config.acl.issuesAgentTokens || config.snapshotCopy) return;
-    this.#unwatch = catalog.watches.watch([topics.acl("tokens")], () => this.#look(0));
-    this.#look(0);
+    this.#unwatch = catalog.watches.watch([topics.acl("tokens")], () => this.#ensureToken(0));
+    this.#ensureToken(0);
   }
 
   stop(): void {
@@ -55,7 +55,7 @@ export class ServerTokenIssuer {
     this.#attempt?.cancel();
   }
 
-  #look(pause: Millis): void {
+  #ensureToken(pause: Millis): void {
     if (this.#unwatch === undefined) return;
     const { clock, tokens } = this.#options;
     const token = findAgentToken(this.#options, this.#self);
@@ -74,7 +74,7 @@ export class ServerTokenIssuer {
       pause = failurePause;
     }
     this.#attempt = undefined;
-    this.#look(pause);
+    this.#ensureToken(pause);
   }
 
   async #create(): Promise<void> {

@@ -26,7 +26,7 @@ const scalars = {
 const durationNames = /(?:Interval|Timeout|TTL|After|Delay|Duration|Threshold|Time)$/;
 const textOrNanoseconds = json.anyOf(json.duration, json.int64);
 
-/** A struct with more fields than this gets a name. */
+/** A struct with more fields than this becomes a named component. */
 const inlineFieldsMax = 4;
 
 type Struct = Extract<GoType, { kind: "struct" }>;

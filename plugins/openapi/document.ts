@@ -139,7 +139,7 @@ function operationOf({ topic, method, path, operation }: Described, route: Route
   };
 }
 
-/** Says what the route table knows. */
+/** Describes a route that no topic covers, from its entry in the route table. */
 function undescribed(route: Route, method: Method, path: string): JsonObject {
   const { needs = route.kind === "page" ? "open" : { resource: "agent", action: method === "GET" ? "read" : "write" } } = route;
   const acl =

@@ -50,7 +50,7 @@ export function namedRecordSchema(name: string, description: string, shape: Stru
 
 /** The fields of a record as `jsonWriter` writes them. Those after Consul 1.8 are not required. */
 export function recordFields({ fields }: StructShape, notes: Notes = {}): Fields {
-  // Only the wire has a field of any type: `Connect.SidecarService`.
+  // The only field of type "any" is never written as JSON: `Connect.SidecarService`.
   const written = Object.entries(fields).filter(([, shape]) => shape.kind !== "any");
   return Object.fromEntries(
     written.map(([name, shape]) => {

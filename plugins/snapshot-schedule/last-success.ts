@@ -6,7 +6,8 @@
  * learns the record only by asking other servers, so no caller can set it.
  *
  * A server at a new address may be a copy that starts another cluster, and must not prune the files
- * of its original. So it ignores its record. If it has only moved, the others tell it again.
+ * of its original. So it ignores its record. If it has only moved, it gets the record from the
+ * other servers again.
  */
 import { Fields, type RpcMethod, readCall, type ServerContext } from "../../core/agent/extension.ts";
 import {
@@ -33,7 +34,7 @@ type Stored = SuccessfulSnapshot & { readonly address: string };
 
 const file = "snapshot-schedule.json";
 /** The ID becomes part of a path. */
-const clusterForm = /^[0-9a-f]{8}$/;
+const clusterIdPattern = /^[0-9a-f]{8}$/;
 const callTimeMax: Millis = 2000;
 /** A record from further in the future comes from a wrong clock, and must not stop the backups. */
 export const clockSkewMax: Millis = 60_000;
@@ -41,7 +42,7 @@ export const clockSkewMax: Millis = 60_000;
 const recordCall = readCall("SnapshotSchedule.LastSuccess", {}, (reply): SuccessfulSnapshot | undefined => {
   const fields = new Fields(reply);
   const cluster = fields.text("Cluster");
-  return clusterForm.test(cluster) ? { cluster, name: fields.text("Name"), at: fields.unsigned("At") } : undefined;
+  return clusterIdPattern.test(cluster) ? { cluster, name: fields.text("Name"), at: fields.unsigned("At") } : undefined;
 });
 const refreshCall = readCall("SnapshotSchedule.Refresh", {}, () => undefined);
 
@@ -63,14 +64,17 @@ export class LastSnapshotTracker {
     this.#options = options;
   }
 
-  /** They are open, because servers have no token for each other. They tell names and a time. */
+  /**
+   * These methods need no token, because servers have none for each other. They reveal only the
+   * cluster ID, a file name and a time.
+   */
   methods(): readonly RpcMethod[] {
-    const tell = async () => {
+    const handleLastSuccess = async () => {
       const known = await this.get();
       return { Cluster: (await this.cluster()) ?? "", Name: known?.name ?? "", At: known?.at ?? 0 };
     };
     return [
-      { name: recordCall.method, needs: "open", handle: tell },
+      { name: recordCall.method, needs: "open", handle: handleLastSuccess },
       { name: refreshCall.method, needs: "open", handle: () => this.#refresh().then(() => ({})) },
     ];
   }
@@ -79,7 +83,7 @@ export class LastSnapshotTracker {
   async get(): Promise<SuccessfulSnapshot | undefined> {
     this.#loading ??= this.#load();
     await this.#loading;
-    return this.#known?.name && this.#isCredible(this.#known) ? this.#known : undefined;
+    return this.#known?.name && this.#isPlausible(this.#known) ? this.#known : undefined;
   }
 
   /** Stays valid when the clock is set back. Undefined before this cluster's first attempt. */
@@ -91,12 +95,12 @@ export class LastSnapshotTracker {
   /** Takes the newest record of the servers that answer. */
   async collect(): Promise<void> {
     for (const response of await this.#callAll(recordCall))
-      if (response.status === "fulfilled" && response.value !== undefined) await this.#keep(response.value);
+      if (response.status === "fulfilled" && response.value !== undefined) await this.#saveIfNewer(response.value);
   }
 
   /** Resolves when the servers that answer have the record, too. */
   async publish(success: SuccessfulSnapshot): Promise<void> {
-    await this.#keep(success);
+    await this.#saveIfNewer(success);
     await this.#callAll(refreshCall);
   }
 
@@ -105,38 +109,38 @@ export class LastSnapshotTracker {
     return Promise.allSettled(server.raft.servers().map(({ id }) => server.callServer(id, call, callTimeMax)));
   }
 
-  /** Anybody may ask for this, so all who ask share one call. */
+  /** This method needs no token, so concurrent requests share one call to the leader. */
   #refresh(): Promise<void> {
     const { server } = this.#options;
     if (server.raft.isLeader()) return Promise.resolve();
     this.#refreshing ??= server
       .callLeader(recordCall)
-      .then((success) => success && this.#keep(success))
+      .then((success) => success && this.#saveIfNewer(success))
       .finally(() => {
         this.#refreshing = undefined;
       });
     return this.#refreshing;
   }
 
-  async #keep(success: SuccessfulSnapshot): Promise<void> {
+  async #saveIfNewer(success: SuccessfulSnapshot): Promise<void> {
     const { server, address, logger } = this.#options;
     await this.get();
     const known = this.#known;
-    if (!this.#isCredible(success) || deepEqual(known, success)) return;
-    if (known !== undefined && this.#isCredible(known) && known.at > success.at) return;
+    if (!this.#isPlausible(success) || deepEqual(known, success)) return;
+    if (known !== undefined && this.#isPlausible(known) && known.at > success.at) return;
     this.#known = success;
     await server.files
       .put(file, utf8(JSON.stringify({ ...success, address })))
       .catch((error: unknown) => logger.log("warn", "cannot store the record of the last snapshot", { error: messageOf(error) }));
   }
 
-  /** A lost record costs one snapshot too many, and leaves the earlier ones unpruned. */
+  /** A lost record causes one extra snapshot, and leaves the earlier ones unpruned. */
   async #load(): Promise<void> {
     const { server, logger } = this.#options;
     try {
       const stored = await server.files.get(file);
       const { cluster = "", name, at, address } = JSON.parse(stored === undefined ? "{}" : text(stored)) as Partial<Stored>;
-      if (typeof name !== "string" || typeof at !== "number" || !clusterForm.test(cluster)) return;
+      if (typeof name !== "string" || typeof at !== "number" || !clusterIdPattern.test(cluster)) return;
       if (address === this.#options.address) this.#known = { cluster, name, at };
       else
         logger.log(
@@ -149,7 +153,7 @@ export class LastSnapshotTracker {
     }
   }
 
-  #isCredible({ at }: SuccessfulSnapshot): boolean {
+  #isPlausible({ at }: SuccessfulSnapshot): boolean {
     return at <= this.#options.clock.wall() + clockSkewMax;
   }
 }

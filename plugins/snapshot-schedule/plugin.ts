@@ -29,7 +29,7 @@ const statusPermissions: readonly Permission[] = [{ resource: "operator", action
 const off = { Enabled: false, IntervalSeconds: 0, LastSuccess: null, LastError: "" };
 
 const statusCall = readCall("SnapshotSchedule.Status", {}, (reply) => new Fields(reply).text("JSON"));
-/** Is never forwarded, so two servers that take each other for the leader cause no loop. */
+/** Is never forwarded, so two servers that each consider the other the leader cause no loop. */
 const leaderStatusCall = { ...statusCall, method: "SnapshotSchedule.LeaderStatus" };
 
 export const snapshotSchedulePlugin: InternalPlugin<Settings | undefined> = {

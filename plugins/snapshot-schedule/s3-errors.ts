@@ -3,9 +3,12 @@ import { type Bytes, oneLine, text } from "../../core/plugin/mod.ts";
 
 const bodyBytesMax = 16 * 1024;
 const lengthMax = 500;
-/** A word with so many consecutive characters of a secret is hidden, whatever cut or escaped it. */
+/**
+ * A word that contains this many consecutive characters of a secret is hidden. That also catches
+ * secrets that were truncated or escaped.
+ */
 const fragmentLength = 8;
-/** A longer word is no prose, and may be the request in another encoding. */
+/** A longer word is hidden too, because it may be the request in another encoding. */
 const wordLengthMax = 200;
 const entities: Readonly<Record<string, string>> = { lt: "<", gt: ">", amp: "&", quot: '"', apos: "'" };
 

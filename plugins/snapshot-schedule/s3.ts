@@ -184,7 +184,7 @@ async function send(context: Context, s3: Settings["s3"] & { region: string }, r
   });
 }
 
-/** They are never kept, so they never expire. */
+/** Credentials are looked up for each request, so no cached copy can expire. */
 async function credentialsOf({ extensions }: Context, s3: Settings["s3"] & { region: string }, cancel: Cancel) {
   const { access_key_id: accessKeyId, secret_access_key: secretAccessKey, session_token: sessionToken } = s3;
   if (accessKeyId !== undefined && secretAccessKey !== undefined)

@@ -32,7 +32,10 @@ import {
 import { clockSkewMax, type LastSnapshotTracker } from "./last-success.ts";
 import type { Settings } from "./settings.ts";
 
-/** Also the delay after a failure. Timers do not follow a wall clock that is set. */
+/**
+ * The longest sleep, because timers do not follow changes of the wall clock. It is also the delay
+ * after a failure.
+ */
 const pauseMax: Millis = 60_000;
 const attemptTimeMax: Millis = 30 * 60_000;
 /** Shorter than the 10 s after which `/v1/agent/metrics` forgets a gauge. */
@@ -167,7 +170,8 @@ export class Schedule {
     // A leader that was killed while it wrote has left these, and they may fill the disk.
     for (const unfinished of this.#filesOf(cluster, names, /^\.[0-9a-f-]{36}\.tmp$/))
       await target.remove(unfinished, { signal: cancel }).catch(() => undefined);
-    // An earlier leader may have stored this snapshot, and ended before it told anybody.
+    // An earlier leader may have stored this snapshot, and stopped before it told the other
+    // servers.
     const isStored = names.includes(name) && (await this.#isCurrent(target.read(name, { signal: cancel }), start));
     const at = isStored ? start : Math.max(start, Math.floor(runtime.clock.wall()));
     if (!isStored) await this.#store(target, name, cancel);
@@ -178,7 +182,9 @@ export class Schedule {
     await this.#prune(target, this.#filesOf(cluster, names), name, cancel);
   }
 
-  /** Makes an ID if this cluster has none, or shares it with a copy of its data directories. */
+  /**
+   * Generates a new ID if this cluster has none, or if a clone of the cluster uses the same one.
+   */
   async #clusterId(target: SnapshotTarget, names: readonly string[], cancel: AbortSignal): Promise<string> {
     const { runtime, logger, last } = this.#options;
     const known = await last.cluster();
@@ -188,7 +194,7 @@ export class Schedule {
       const unknown = this.#filesOf(known, names).findLast((name) => name > (success?.name ?? "") && name <= now);
       if (unknown === undefined) return known;
       const { meta } = await verifySnapshotFile(this.#options.runtime, target.read(unknown, { signal: cancel }));
-      if (!this.#areOthers(meta?.servers)) return known;
+      if (!this.#isOtherCluster(meta?.servers)) return known;
       logger.log("warn", "other servers save snapshots with the ID of this cluster; taking a new ID", { name: unknown });
     }
     const cluster = toHex(runtime.crypto.randomBytes(4));
@@ -209,17 +215,20 @@ export class Schedule {
     });
   }
 
-  /** A copy of a server has the same node ID, but another address. */
-  #areOthers(servers: readonly { readonly id: string; readonly address: string }[] | undefined): boolean {
+  /**
+   * True if none of a snapshot's servers is in this cluster. A cloned server has the same node ID,
+   * but another address.
+   */
+  #isOtherCluster(servers: readonly { readonly id: string; readonly address: string }[] | undefined): boolean {
     const ours = this.#options.server.raft.servers();
     return servers?.every((saved) => !ours.some(({ id, address }) => id === saved.id && address === saved.address)) ?? false;
   }
 
   /** Whether the file is good, and was saved in this interval. */
   async #isCurrent(file: AsyncIterable<Bytes>, start: EpochMillis): Promise<boolean> {
-    const { meta, error: damage } = await verifySnapshotFile(this.#options.runtime, file);
+    const { meta, error: verifyError } = await verifySnapshotFile(this.#options.runtime, file);
     const savedAt = Number(meta?.id.split("-")[2]);
-    return damage === undefined && savedAt >= start && savedAt <= this.#options.runtime.clock.wall() + clockSkewMax;
+    return verifyError === undefined && savedAt >= start && savedAt <= this.#options.runtime.clock.wall() + clockSkewMax;
   }
 
   async #store(target: SnapshotTarget, name: string, cancel: AbortSignal): Promise<void> {
@@ -227,21 +236,22 @@ export class Schedule {
     if (snapshots === undefined) throw new AgentError("not-supported", { message: "this runtime cannot compress a snapshot" });
     const saved = await snapshots.save({ stale: false, cancel });
     await target.write(name, this.#whileLeading(saved.content, cancel), { signal: cancel }).finally(() => saved.release());
-    const { meta, error: damage } = await verifySnapshotFile(this.#options.runtime, target.read(name, { signal: cancel }));
-    // Both have listed the target before either wrote. The next attempt takes a new ID.
-    if (this.#areOthers(meta?.servers))
+    const { meta, error: verifyError } = await verifySnapshotFile(this.#options.runtime, target.read(name, { signal: cancel }));
+    // This cluster and a clone both listed the target before either wrote. The next attempt takes a
+    // new ID.
+    if (this.#isOtherCluster(meta?.servers))
       throw new AgentError("storage-failed", { message: `a copy of this cluster has replaced ${name}` });
-    if (damage === undefined) return;
+    if (verifyError === undefined) return;
     // A damaged file must not count among those that are retained.
     await this.#confirmLeadership(cancel);
     const kept = await target.remove(name, { signal: cancel }).then(
       () => "",
       (error: unknown) => `. It was not removed: ${messageOf(error)}`,
     );
-    throw new AgentError("storage-failed", { message: `failed to verify the stored snapshot ${name}: ${damage}${kept}` });
+    throw new AgentError("storage-failed", { message: `failed to verify the stored snapshot ${name}: ${verifyError}${kept}` });
   }
 
-  /** Passes a file on, but throws at its end unless it may be stored. */
+  /** Yields the pieces of a file, and throws at its end if this server is no longer the leader. */
   async *#whileLeading(file: AsyncIterable<Bytes>, cancel: AbortSignal): AsyncGenerator<Bytes> {
     for await (const piece of limitArchiveSize(file)) {
       if (cancel.aborted) throw cancelledError();

@@ -4,7 +4,7 @@
  *   request ──► the datacenter that owns the record ──► fresh catalog ──► "acl:write" ──► checks ──► log
  *
  * Any server checks and proposes. The command names the index of the record that was checked, so it
- * has no effect if another write came between; the server then begins again.
+ * has no effect if another write changed the record first; the server then retries.
  *
  *   drafts.ts               checks of all records
  *   tokens.ts               those of tokens
@@ -79,7 +79,7 @@ export interface AclAdminOptions extends ServerContext {
   readonly replication: { status(): AclReplicationStatus | undefined };
 }
 
-/** How often a write begins again because another one changed its record first. */
+/** How often a write is attempted while concurrent writes keep changing its record. */
 const attemptsMax = 16;
 /** The size of a request in JSON: as much as a value of the KV store may have by default. */
 const requestLengthMax = 512 * 1024;
@@ -116,26 +116,30 @@ export class AclAdmin implements AclAdminApi {
 
   /** Undefined unless a token that is valid here has this secret. */
   async grants(secret: string, consistency: Consistency): Promise<TokenWithRolesAndPolicies | undefined> {
-    return (await this.#holder(secret, consistency))?.grants;
+    return (await this.#resolveCaller(secret, consistency))?.grants;
   }
 
   async #self({ blocking }: AclRequestOf<"self">, options: AclRequestOptions): Promise<AclResultsByRequestKind["self"]> {
     const { token: secret = "", consistency = "default", cancel } = options;
     if (blocking !== undefined && blocking.minIndex > 0) {
-      const caller = await this.#holder(secret, consistency);
-      if (caller !== undefined) await this.#ownChange(caller, consistency, { ...blocking, ...(cancel && { cancel }) });
+      const caller = await this.#resolveCaller(secret, consistency);
+      if (caller !== undefined) await this.#waitForTokenChange(caller, consistency, { ...blocking, ...(cancel && { cancel }) });
     }
     const token = (await this.grants(secret, consistency))?.token;
     return { token, index: token?.modifyIndex ?? 1 };
   }
 
   /**
-   * Waits until the token passes `minIndex`, changes permissions or ends, until this server is
-   * behind, or until timeout.
+   * Waits until the token's index exceeds `minIndex`, its permissions change, it expires or is
+   * deleted, this server falls behind, or the wait time is over.
    */
-  async #ownChange(caller: Caller, consistency: Consistency, { minIndex, wait, cancel }: BlockingOptions): Promise<void> {
+  async #waitForTokenChange(
+    caller: Caller,
+    consistency: Consistency,
+    { minIndex, wait, cancel }: BlockingOptions,
+  ): Promise<void> {
     const { catalog, acl, lag, clock, config } = this.#options;
-    // A datacenter without tokens of its own learns of changes through the permissions alone.
+    // In a datacenter that stores no tokens, only the watch on the permissions sees changes.
     const hasPassed = (): boolean =>
       ((findRecord(this.#options, "tokens", caller.accessor) ?? caller.grants?.token)?.modifyIndex ?? 0) > minIndex;
     if (hasPassed() || cancel?.aborted === true) return;
@@ -149,7 +153,7 @@ export class AclAdmin implements AclAdminApi {
     for (const unwatch of watches) unwatch();
   }
 
-  async #holder(secret: string, consistency: Consistency): Promise<Caller | undefined> {
+  async #resolveCaller(secret: string, consistency: Consistency): Promise<Caller | undefined> {
     const { store, acl } = this.#options;
     if (secret === "") return undefined;
     await store.fresh(consistency);
@@ -175,9 +179,9 @@ export class AclAdmin implements AclAdminApi {
           () => recordFromDraft(this.#options, request),
         );
       case "delete":
-        return this.#delete(request, await this.#writer(secret));
+        return this.#delete(request, await this.#requireAclWrite(secret));
       case "clone":
-        await this.#writer(secret);
+        await this.#requireAclWrite(secret);
         return this.#create(cloneToken(this.#options, request));
       case "login":
         return this.#create(await buildLoginToken(this.#options, request));
@@ -204,11 +208,14 @@ export class AclAdmin implements AclAdminApi {
     }
   }
 
-  /** Makes the first management token. Anybody may ask the leader, so a refusal writes nothing. */
+  /**
+   * Creates the first management token. The request needs no token, so a refusal must not cause a
+   * write.
+   */
   async #bootstrap(secret: string): Promise<TokenRecord> {
     const { catalog, files, logger, routine } = this.#options;
-    // An unauthenticated caller must not overtake the management token of the configuration at a
-    // new leader.
+    // On a new leader, an unauthenticated caller must not bootstrap before the management token
+    // from the configuration is created.
     await routine.initialize();
     const resetIndex = catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" }).result;
     if (resetIndex !== 0) {
@@ -221,7 +228,8 @@ export class AclAdmin implements AclAdminApi {
     const token = newManagementToken(this.#options, { description: "Bootstrap Token (Global Management)", secret });
     await this.#write({ kind: "aclBootstrap", token, resetIndex });
     logger.log("info", "ACL bootstrap completed", { accessorID: token.id });
-    // The index in the file is spent. An error here must not cost the operator the new secret.
+    // The reset index has been used. A failure to delete the file must not keep the new secret from
+    // the operator.
     await files
       .delete(resetFile)
       .catch((error: unknown) => logger.log("warn", "failed to remove bootstrap file", { error: messageOf(error) }));
@@ -230,7 +238,7 @@ export class AclAdmin implements AclAdminApi {
 
   async #performLegacy(request: LegacyRequest, secret: string, { cancel, audit }: AclRequestOptions): Promise<unknown> {
     const options = this.#options;
-    await this.#writer(secret);
+    await this.#requireAclWrite(secret);
     if (request.kind === "legacyList") {
       const listed = await listLegacyTokens(options.store, {
         minIndex: 0,
@@ -238,7 +246,7 @@ export class AclAdmin implements AclAdminApi {
         ...request.blocking,
         ...(cancel && { cancel }),
       });
-      await this.#writer(secret);
+      await this.#requireAclWrite(secret);
       return listed;
     }
     const current = () => findBySecret(options, request.secret);
@@ -284,7 +292,7 @@ export class AclAdmin implements AclAdminApi {
     return this.#options.datacenters.store(datacenter).call(aclCall(request, token), { ...options, datacenter, token });
   }
 
-  async #writer(secret: string): Promise<Caller> {
+  async #requireAclWrite(secret: string): Promise<Caller> {
     const { acl } = this.#options;
     const caller = await acl.resolve(secret);
     acl.demand(caller, { resource: "acl", action: "write" });
@@ -298,7 +306,7 @@ export class AclAdmin implements AclAdminApi {
     checked: () => Promise<TaggedAclRecord>,
   ): Promise<AclRecordByTable[AclTable]> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      await this.#writer(secret);
+      await this.#requireAclWrite(secret);
       const index = current()?.modifyIndex ?? 0;
       const row = await checked();
       if (await this.#write({ kind: "aclPut", index, ...row })) return this.#stored(row.table, row.record.id);

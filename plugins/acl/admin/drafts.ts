@@ -21,7 +21,10 @@ export interface DraftDependencies extends AclRecordDependencies {
   readonly logins: () => Promise<Authenticator>;
 }
 
-/** Reads the catalog only before it first waits, so the record fits the state at the call. */
+/**
+ * Reads the catalog only before its first `await`, so the record matches the state at the time of
+ * the call.
+ */
 export async function recordFromDraft(options: DraftDependencies, draft: AclRecordInput): Promise<TaggedAclRecord> {
   switch (draft.table) {
     case "tokens":

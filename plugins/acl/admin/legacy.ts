@@ -12,7 +12,7 @@ import { type LegacyDraft, type LegacyToken, toLegacyTokens } from "../legacy.ts
 import { type AclRecordDependencies, findRecord, newManagementToken } from "../records.ts";
 import type { AclResultsByRequestKind } from "../requests.ts";
 
-/** Consul's agents take the first three for built-in policies. */
+/** Consul's agents treat the first three as built-in policies. */
 const reservedSecrets = ["allow", "deny", "manage", hiddenSecret];
 
 /** The token that replaces `before`, which has the draft's secret. */

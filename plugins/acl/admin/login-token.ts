@@ -11,7 +11,7 @@ import type { AclRequestOf } from "../requests.ts";
 import type { DraftDependencies } from "./drafts.ts";
 import { normalizeRuleSources, resolveLinks } from "./sources.ts";
 
-/** A login needs no permission to write, so it may store only little. */
+/** A login needs no `acl:write`, so the amount of data that it can store is limited. */
 const metaLengthMax = 4096;
 
 /**
@@ -27,10 +27,10 @@ export async function buildLoginToken(
   });
   const { method, rules } = readMethodAndRules();
   if (method === undefined) throw unknownTokenError();
-  const noted = jsonStringMap(meta);
-  if (noted.length > metaLengthMax) throw rejected(`Cannot log in: Meta may have at most ${metaLengthMax} characters`);
+  const metaJson = jsonStringMap(meta);
+  if (metaJson.length > metaLengthMax) throw rejected(`Cannot log in: Meta may have at most ${metaLengthMax} characters`);
   const bound = await (await options.logins()).bind(method, rules, bearer, options.config.datacenter, source);
-  // Verifying may take seconds, in which an operator may have withdrawn the trust.
+  // Verifying may take seconds, in which an operator may have changed the auth method or its rules.
   if (!deepEqual({ method, rules }, readMethodAndRules()))
     throw rejected("Cannot log in: the auth method has just changed. Try again");
 
@@ -52,6 +52,6 @@ export async function buildLoginToken(
     created,
     expires: method.tokenTtlMax === 0 ? undefined : created + method.tokenTtlMax,
     authMethod: method.id,
-    description: noted === "{}" ? "token created via login" : `token created via login: ${noted}`,
+    description: metaJson === "{}" ? "token created via login" : `token created via login: ${metaJson}`,
   });
 }

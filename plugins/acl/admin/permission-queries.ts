@@ -34,14 +34,14 @@ export async function evaluatePermissionQuery(
   if (query.kind === "authorize") return query.permissions.map((permission) => caller.authorizer.decide(permission).isAllowed);
   const accessor = query.accessor.toLowerCase();
   const isOwn = accessor === "" || accessor === caller.accessor.toLowerCase();
-  // All callers without a token share the anonymous token, and its denials name what the others
-  // asked for.
+  // All callers without a token share the anonymous token, and its denials reveal what the others
+  // requested.
   const isShared = query.kind !== "explain" && caller.accessor === anonymousToken.accessor;
   if (!isOwn || isShared) options.acl.demand(caller, { resource: "acl", action: "read" });
   const subject = isOwn ? caller : await callerByAccessor(options, accessor, secret);
   switch (query.kind) {
     case "explain":
-      return inTurns(options.clock, (await adviceAbout(options, subject)).explain(query.permission));
+      return inTurns(options.clock, (await explainerFor(options, subject)).explain(query.permission));
     case "suggest":
       return suggest(options, subject, query, secret);
     case "denials":
@@ -51,7 +51,7 @@ export async function evaluatePermissionQuery(
   }
 }
 
-function adviceAbout({ clock, config }: PermissionQueryOptions, subject: Caller): Promise<AclExplainer> {
+function explainerFor({ clock, config }: PermissionQueryOptions, subject: Caller): Promise<AclExplainer> {
   return inTurns(clock, AclExplainer.about(subject, config.datacenter));
 }
 
@@ -69,9 +69,9 @@ async function suggest(
     others.map(({ id }) => callServer(id, call, denialsTimeout, secret).catch(() => undefined)),
   );
   const all = [...denied, ...acl.denied(subject.accessor), ...responses.flatMap((permissions) => permissions ?? [])];
-  const suggestion = await inTurns(clock, (await adviceAbout(options, subject)).suggest(all));
-  const silent = others.filter((_, at) => responses[at] === undefined);
-  const gaps = silent.map(({ address }) => `The server at ${address} did not answer, so its denials are missing.`);
+  const suggestion = await inTurns(clock, (await explainerFor(options, subject)).suggest(all));
+  const unresponsive = others.filter((_, at) => responses[at] === undefined);
+  const gaps = unresponsive.map(({ address }) => `The server at ${address} did not answer, so its denials are missing.`);
   return { ...suggestion, Notes: [...suggestion.Notes, ...gaps] };
 }
 

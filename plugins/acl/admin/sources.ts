@@ -7,7 +7,10 @@ import { rejected } from "../../../core/errors/errors.ts";
 import { goQuote } from "../../../core/go/text.ts";
 import { type AclRecordDependencies, findByName, findRecord } from "../records.ts";
 
-/** For each kind of link or identity. All rules of a token are compiled in one turn. */
+/**
+ * The limit for each kind of link or identity, because all rules of a token are compiled without
+ * yielding to the event loop.
+ */
 const sourcesMax = 1000;
 export const allowedCharactersMessage = "Only alphanumeric characters, '-' and '_' are allowed";
 
@@ -76,7 +79,10 @@ function distinct<Item>(items: readonly Item[]): readonly Item[] {
   return [...new Map(items.map((item) => [JSON.stringify(item), item])).values()];
 }
 
-/** One identity for each service, sorted. If one of them holds everywhere, so does the result. */
+/**
+ * One identity for each service, sorted. If one of them applies in all datacenters, so does the
+ * result.
+ */
 function merged(identities: RuleSources["serviceIdentities"]): RuleSources["serviceIdentities"] {
   const services = [...new Set(identities.map(({ service }) => service))].sort();
   return services.map((service) => {

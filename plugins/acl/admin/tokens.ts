@@ -1,4 +1,4 @@
-/** Makes tokens of drafts and of other tokens. Throws `rejected` with Consul's texts. */
+/** Builds tokens from drafts, and clones tokens. Throws `rejected` with Consul's texts. */
 
 import { unknownTokenError } from "../../../core/acl/denial.ts";
 import type { AclRecordInput } from "../../../core/acl/structs.ts";
@@ -35,7 +35,9 @@ export function cloneToken(options: AclRecordDependencies, { id, description }: 
   return newToken(options, { ...links, isLocal, expires, description: description || original.description });
 }
 
-/** Checks an accessor or a secret that the user chose. Neither may be the other of any token. */
+/**
+ * Checks an accessor or a secret that the user chose. It must not be in use as either by any token.
+ */
 export function checkUserSuppliedTokenId(options: AclRecordDependencies, field: "AccessorID" | "SecretID", id: string): void {
   if (id === "") return;
   if (validateUuid(id) !== undefined) throw rejected(`Invalid Token: ${field} is not a valid UUID`);

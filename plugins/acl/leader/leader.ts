@@ -39,7 +39,7 @@ export class AclLeaderRoutine {
     const options = this.#options;
     const { config, catalog, crypto, raft, logger } = options;
     if (!config.acl.isEnabled || !isPrimaryDatacenter(config)) return;
-    // All are proposed in one turn, so that no request comes between them.
+    // All writes are proposed without an `await` between them, so that no request can interleave.
     const writes: Promise<unknown>[] = [];
     for (const policy of builtInPolicies.values())
       if (findRecord(options, "policies", policy.id) === undefined)
@@ -80,7 +80,7 @@ export class AclLeaderRoutine {
     this.#timer = undefined;
   }
 
-  /** A running timer is early enough for a new token, which outlives the longest pause. */
+  /** A new token need not reset a pending timer, because no TTL is shorter than `roundPauseMax`. */
   #arm(): void {
     if (this.#unwatch === undefined || this.#timer !== undefined || this.#isReaping) return;
     const { clock } = this.#options;

@@ -3,10 +3,10 @@
  * `enable_token_replication` of its global tokens. One round makes the copy equal to the original:
  *
  *   read:    tokens ──► roles ──► policies
- *   write:   end tokens ──► put policies ──► put roles ──► put tokens ──► end roles and policies
+ *   write:   delete tokens ──► put policies ──► put roles ──► put tokens ──► delete roles and policies
  *
- * The order keeps every link alive, because a dead link to a policy that denies would widen the
- * permissions of a token. Local tokens are never touched.
+ * This order never leaves a dangling link, because a link to a missing policy with deny rules would
+ * widen the permissions of a token. Local tokens are never touched.
  */
 
 import { anonymousToken } from "../../../core/acl/acl.ts";
@@ -141,14 +141,18 @@ class AclCopy implements ReplicationRound<CopiedTable> {
         aclBatchReadCall(table, wanted.slice(at, at + fetchedMax[table])),
         this.#readOptions,
       );
-      // A token that was recreated under its ID ends first, which frees its old secret.
-      for (const record of records) if (birthOf(unmatched.get(record.id)) === birthOf(record)) unmatched.delete(record.id);
+      // A token that was recreated under the same ID is deleted first, which frees its old secret.
+      for (const record of records)
+        if (createTimeOf(unmatched.get(record.id)) === createTimeOf(record)) unmatched.delete(record.id);
       changed.push(...records);
     }
     return { index: theirs.meta.index, changed, gone: [...unmatched.keys()] };
   }
 
-  /** Names are unique and may have changed hands, so their former holders step aside first. */
+  /**
+   * Names are unique, and a name may have moved to another record, so its previous holder is
+   * renamed first.
+   */
   async #putNamed(table: "policies" | "roles", records: readonly AclRecordByTable[typeof table][]): Promise<void> {
     await this.#write(records, ({ id, name }) => {
       const holder = findByName(this.#options, table, name);
@@ -176,15 +180,15 @@ class AclCopy implements ReplicationRound<CopiedTable> {
       this.#deferredError = `Cannot replicate the token ${token.id}: a local token has its AccessorID`;
     else if (!secret)
       this.#deferredError = 'The replication token may not read the secrets of tokens. It needs the rule acl = "write"';
-    else return this.#storing({ ...token, secret, secretHash: hashSecret(this.#options.crypto, secret) }, before);
+    else return this.#putOrBootstrapCommand({ ...token, secret, secretHash: hashSecret(this.#options.crypto, secret) }, before);
     return undefined;
   }
 
   /**
-   * The first complete copy uses the bootstrap up. Otherwise anybody could make a management token
-   * on the day when this datacenter becomes the primary one.
+   * The first complete copy marks ACLs as bootstrapped. Otherwise anybody could create a management
+   * token if this datacenter later became the primary one.
    */
-  #storing(token: TokenRecord, before: TokenRecord | undefined): AclCommand {
+  #putOrBootstrapCommand(token: TokenRecord, before: TokenRecord | undefined): AclCommand {
     if (token.id !== anonymousToken.accessor || before !== undefined) return put("tokens", token);
     const { result: resetIndex } = this.#options.catalog.evaluate<"aclResetIndex">({ kind: "aclResetIndex" });
     return { kind: "aclBootstrap", token, resetIndex };
@@ -205,12 +209,15 @@ class AclCopy implements ReplicationRound<CopiedTable> {
   }
 }
 
-/** An empty hash proves nothing (CVE-2020-12797), and Consul's covers neither secret nor expiry. */
+/**
+ * An empty hash proves nothing (CVE-2020-12797), and Consul's hash covers neither secret nor
+ * expiry.
+ */
 function isCurrent(copy: Copied | undefined, original: Copied): boolean {
-  return original.hash !== "" && copy?.hash === original.hash && birthOf(copy) === birthOf(original);
+  return original.hash !== "" && copy?.hash === original.hash && createTimeOf(copy) === createTimeOf(original);
 }
 
-const birthOf = (record: Copied | undefined) => (record && "created" in record ? record.created : undefined);
+const createTimeOf = (record: Copied | undefined) => (record && "created" in record ? record.created : undefined);
 
 /** The catalog gives the record indexes of its own. */
 function put(table: CopiedTable, { createIndex: _, modifyIndex: __, ...record }: Copied): AclCommand {

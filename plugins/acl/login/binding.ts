@@ -1,6 +1,7 @@
 /**
- * Binding rules: a selector chooses bearers by their facts, and a name says what they get. A rule
- * is compiled against the same fields when it is written and when it is used.
+ * Binding rules: a selector matches the attributes of a bearer, and the bind name says what the
+ * bearer is granted. A rule is compiled against the same fields when it is written and when it is
+ * used.
  */
 import { compileFilter, filterErrorPrefix, type Predicate } from "../../../core/catalog/filter/filter.ts";
 import type { PolicyOrRoleLink, RuleSources, UnindexedAclRecord } from "../../../core/catalog/model/acl-records.ts";
@@ -62,12 +63,12 @@ export function checkRule(rule: BindingRule, method: Schema): void {
 export function* applyBindingRules(
   rules: readonly BindingRuleWithId[],
   method: Schema,
-  facts: IdentityAttributes,
+  attributes: IdentityAttributes,
   datacenter: string,
 ): Steps<Bindings> {
-  const variables = variablesOf(method, facts);
+  const variables = variablesOf(method, attributes);
   const targets = new Map<string, Target>();
-  for (const rule of yield* filterInSteps(rules, (each) => selects(each, method, facts))) {
+  for (const rule of yield* filterInSteps(rules, (each) => selects(each, method, attributes))) {
     const subject = `${goQuote(rule.bindType)} bind name for bind target`;
     const target = targetOf(rule, variables, (reason) => throwRejected(`cannot compute ${subject}: ${reason}`));
     if (validTargets.get(target.type)?.(target) !== true)
@@ -89,12 +90,12 @@ function compileSelector({ selector }: BindingRule, { fields }: Schema): Predica
 }
 
 /** Any error denies the login, because the rule may be the one that binds a policy that denies. */
-function selects(rule: BindingRuleWithId, method: Schema, facts: IdentityAttributes): boolean {
+function selects(rule: BindingRuleWithId, method: Schema, attributes: IdentityAttributes): boolean {
   try {
-    return compileSelector(rule, method)?.(facts) ?? true;
+    return compileSelector(rule, method)?.(attributes) ?? true;
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
-    // The bearer is told no part of the selector, which takes `acl:read`.
+    // The error does not quote the selector, because reading it requires `acl:read`.
     const reason = error.message.startsWith(filterErrorPrefix)
       ? "it is not valid for this auth method. An operator must update or delete the rule"
       : "it takes too long for these claims";
@@ -102,16 +103,16 @@ function selects(rule: BindingRuleWithId, method: Schema, facts: IdentityAttribu
   }
 }
 
-/** Values are in lower case, as the names of identities must be. A missing fact is "". */
-function variablesOf(method: Schema, facts: IdentityAttributes): ReadonlyMap<string, string> {
+/** Values are in lower case, as the names of identities must be. A missing attribute is "". */
+function variablesOf(method: Schema, attributes: IdentityAttributes): ReadonlyMap<string, string> {
   const variables = new Map(method.variables.map((variable) => [variable, ""]));
-  for (const [raft, named] of Object.entries(facts)) {
-    for (const [name, fact] of Object.entries(named)) {
+  for (const [group, named] of Object.entries(attributes)) {
+    for (const [name, value] of Object.entries(named)) {
       // Unicode's own mapping would turn the Kelvin sign into "k", and so one name into another.
-      if (typeof fact === "string")
+      if (typeof value === "string")
         variables.set(
-          `${raft}.${name}`,
-          fact.replace(/[A-Z]+/g, (upper) => upper.toLowerCase()),
+          `${group}.${name}`,
+          value.replace(/[A-Z]+/g, (upper) => upper.toLowerCase()),
         );
     }
   }

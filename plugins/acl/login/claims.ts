@@ -1,4 +1,4 @@
-/** Checks the claims of a JWT whose signature is good, and turns them into facts. */
+/** Checks the claims of a JWT with a valid signature, and maps them to identity attributes. */
 
 import { type EpochMillis, isObject, type Json, type JsonObject, type Millis, type StringMap } from "../../../core/plugin/mod.ts";
 import { list, map, struct, text } from "../../../core/schema/schema.ts";
@@ -8,7 +8,7 @@ import { type IdentityAttributes, throwRejected } from "./validator.ts";
 export interface ExpectedClaims {
   /** `iss` must equal each of these. */
   readonly issuers: readonly string[];
-  /** `aud` must have one of these. If there are none, the JWT must not be meant for anybody. */
+  /** `aud` must have one of these. If there are none, the JWT must have no audience. */
   readonly audiences: readonly string[];
   /** The lifetime of a JWT without `exp`. */
   readonly expirationLeeway: Millis;
@@ -47,20 +47,21 @@ function timeOf(claims: JsonObject, claim: string): EpochMillis {
 
 /** Both groups are maps, as in Consul, so a selector can ask whether a claim is there. */
 export const claimSelectorFields: RecordShape<IdentityAttributes> = struct({
-  // Without the option, a rule for the addresses of a domain would select every bearer without one.
+  // Without `matchesNeedsKey`, a selector that matches the email addresses of a domain would also
+  // select every bearer that lacks the claim.
   value: { ...map(text), matchesNeedsKey: true },
   list: map(list(text)),
 });
 
 /**
- * Both mappings lead from a claim to the name of a fact. As in Consul, a claim that is missing or
- * null gives no fact, and lists lose their empty elements.
+ * Both mappings map a claim to the name of an attribute. As in Consul, a claim that is missing or
+ * null gives no attribute, and lists lose their empty elements.
  */
 export function mapClaims(
   claims: JsonObject,
   mappings: { readonly value: StringMap; readonly list: StringMap },
 ): IdentityAttributes {
-  const mapped = <Fact>(mapping: StringMap, read: (claim: string, value: Json) => Fact) =>
+  const mapped = <Attribute>(mapping: StringMap, read: (claim: string, value: Json) => Attribute) =>
     Object.fromEntries(
       Object.entries(mapping).flatMap(([claim, name]) => {
         const value = valueAt(claims, claim);

@@ -18,7 +18,7 @@ interface JsonRequest {
   readonly body?: JsonObject;
 }
 
-/** Follows no redirect, because one could lead the bearer elsewhere, or away from TLS. */
+/** Follows no redirect, because one could send the bearer token to another host, or without TLS. */
 export async function fetchJson({ httpClient }: LoginRuntime, { url, ca, bearer, body }: JsonRequest): Promise<JsonObject> {
   if (httpClient === undefined) throwRejected("this runtime cannot make HTTP requests; use JWTValidationPubKeys");
   const response = await httpClient.request({

@@ -98,7 +98,7 @@ function algorithmsOf(settings: AuthMethodConfig<Key>): readonly string[] {
 }
 
 function expectationsOf(settings: AuthMethodConfig<Key>): ExpectedClaims {
-  // 0 selects the default, so a negative value stands for none.
+  // 0 selects the default, so a negative value means no leeway.
   const leeway = (key: Key, missing: Millis): Millis => Math.max(0, settings.duration(key) || missing);
   return {
     issuers: [settings.text("BoundIssuer"), settings.text("OIDCDiscoveryURL")].filter((issuer) => issuer !== ""),

@@ -12,8 +12,8 @@ import { type AuthMethodValidator, type LoginRuntime, throwRejected, withErrorPr
 const accountPattern = /^system:serviceaccount:([a-z0-9][a-z0-9-]*):([a-z0-9][a-z0-9.-]*)$/;
 const jwtPattern = /^[\w-]+\.[\w-]+\.[\w-]*$/;
 
-const accountFacts = ["namespace", "name", "uid"];
-const fields = struct({ serviceaccount: struct(Object.fromEntries(accountFacts.map((name) => [name, text]))) });
+const accountAttributes = ["namespace", "name", "uid"];
+const fields = struct({ serviceaccount: struct(Object.fromEntries(accountAttributes.map((name) => [name, text]))) });
 
 /** Throws `rejected` if the Config is wrong. */
 export function kubernetesValidator(ports: LoginRuntime, config: JsonObject): AuthMethodValidator {
@@ -26,7 +26,7 @@ export function kubernetesValidator(ports: LoginRuntime, config: JsonObject): Au
     fetchJson(ports, { url: origin + path, ca, bearer: reviewer, ...(body && { body }) });
   return {
     fields,
-    variables: accountFacts.map((name) => `serviceaccount.${name}`),
+    variables: accountAttributes.map((name) => `serviceaccount.${name}`),
     async check() {
       if (!(await hasCertificate(ca)))
         throwRejected("error parsing kubernetes ca cert: data does not contain any valid RSA or ECDSA certificates");

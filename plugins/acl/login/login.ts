@@ -1,14 +1,14 @@
 /**
  * Logins: a credential of another system is exchanged for permissions. ../admin stores the token.
  *
- *   bearer ──jwt.ts or kubernetes.ts──► facts ──binding.ts──► identities, roles, policies
+ *   bearer ──jwt.ts or kubernetes.ts──► attributes ──binding.ts──► identities, roles, policies
  *
  *   settings.ts   the Config of an auth method      claims.ts       the content of a JWT
  *   key-set.ts    keys that an issuer publishes     signatures.ts   calls the library jose
  *   fetch.ts      requests to the other system      validator.ts    what each type provides
  *
  * Invariants
- * - The auth method alone chooses keys and addresses. A bearer's own hints are ignored.
+ * - The auth method alone chooses keys and addresses. Key hints in a JWT are ignored.
  * - No setting names a file, and no error shows a bearer or the body of an answer.
  */
 
@@ -33,7 +33,7 @@ import {
 
 type Method = Pick<UnindexedAclRecord<"authMethods">, "id" | "type" | "config">;
 
-interface Opened {
+interface CachedValidator {
   readonly validator: AuthMethodValidator;
   pending: number;
 }
@@ -41,15 +41,15 @@ interface Opened {
 /** Anybody may try to log in, and each try may wait for another system. */
 const pendingPerMethodMax = 256;
 const bearerCharactersMax = 64 * 1024;
-/** The time of a login that is not measured, such as a request to Kubernetes. */
+/** The estimated cost of a login whose work is not measured, such as a request to Kubernetes. */
 const verifyingCost: Millis = 10;
 
 /** All methods throw `rejected`, in Consul's words. */
 export class Authenticator {
   readonly #ports: LoginRuntime;
   readonly #unauthenticatedQueues: UnauthenticatedQueues;
-  /** By the immutable Config, so that fetched keys last until their method changes. */
-  readonly #opened = new WeakMap<JsonObject, Opened>();
+  /** Keyed by the immutable Config, so that fetched keys last until their method changes. */
+  readonly #validators = new WeakMap<JsonObject, CachedValidator>();
 
   constructor(ports: LoginRuntime & Pick<Runtime, "logger">) {
     this.#ports = ports;
@@ -66,7 +66,7 @@ export class Authenticator {
   }
 
   checkRule(rule: BindingRule, method: Method): void {
-    checkRule(rule, this.#open(method).validator);
+    checkRule(rule, this.#cachedValidatorOf(method).validator);
   }
 
   /** Verifies the bearer, and adds up all rules that match it. Links have only their name. */
@@ -78,32 +78,32 @@ export class Authenticator {
     source = "",
   ): Promise<Bindings> {
     if (bearer.length > bearerCharactersMax) throwRejected(`The bearer token is longer than ${bearerCharactersMax} characters`);
-    const opened = this.#open(method);
-    const facts = await this.#unauthenticatedQueues.admit({ source, estimate: verifyingCost }, (caller) =>
-      this.#verify(opened, bearer, caller),
+    const cached = this.#cachedValidatorOf(method);
+    const attributes = await this.#unauthenticatedQueues.admit({ source, estimate: verifyingCost }, (caller) =>
+      this.#verify(cached, bearer, caller),
     );
     const own = rules.filter(({ authMethod }) => authMethod.toLowerCase() === method.id.toLowerCase());
-    return inTurns(this.#ports.clock, applyBindingRules(own, opened.validator, facts, datacenter));
+    return inTurns(this.#ports.clock, applyBindingRules(own, cached.validator, attributes, datacenter));
   }
 
-  async #verify(opened: Opened, bearer: string, caller: UnauthenticatedCaller): Promise<IdentityAttributes> {
-    if (opened.pending >= pendingPerMethodMax) {
+  async #verify(cached: CachedValidator, bearer: string, caller: UnauthenticatedCaller): Promise<IdentityAttributes> {
+    if (cached.pending >= pendingPerMethodMax) {
       throw new AgentError("rate-limited", { message: "Too many logins wait for this auth method. Try again shortly" });
     }
-    opened.pending++;
+    cached.pending++;
     try {
-      const facts = await opened.validator.verify(bearer, caller).catch(hideCredentials);
+      const attributes = await cached.validator.verify(bearer, caller).catch(hideCredentials);
       caller.authenticate();
-      return facts;
+      return attributes;
     } finally {
-      opened.pending--;
+      cached.pending--;
     }
   }
 
-  #open(method: Method) {
-    const opened = this.#opened.get(method.config) ?? { validator: this.#validatorOf(method), pending: 0 };
-    this.#opened.set(method.config, opened);
-    return opened;
+  #cachedValidatorOf(method: Method) {
+    const cached = this.#validators.get(method.config) ?? { validator: this.#validatorOf(method), pending: 0 };
+    this.#validators.set(method.config, cached);
+    return cached;
   }
 
   #validatorOf({ type, config }: Method): AuthMethodValidator {

@@ -6,7 +6,7 @@ import type { RecordShape } from "../../../core/schema/table.ts";
 
 export type LoginRuntime = Pick<Runtime, "clock" | "httpClient">;
 
-/** The verified facts about a bearer, by group and name, as in `serviceaccount.namespace`. */
+/** The verified attributes of a bearer, by group and name, as in `serviceaccount.namespace`. */
 export type IdentityAttributes = Readonly<Record<string, Readonly<Record<string, string | readonly string[]>>>>;
 
 export interface AuthMethodValidator {

@@ -1,4 +1,4 @@
-/** The way of a request to the administration of ACLs, and of its result back. */
+/** Passes an HTTP request to the ACL administration, and encodes its result. */
 
 import { type BlockingOptions, effectiveWait } from "../../../core/api/store.ts";
 import { jsonInInsertionOrder } from "../../../core/go/json-write.ts";

@@ -24,13 +24,13 @@ export function aclReadHandlers(
   admin: AclAdminApi & TokenGrantsResolver,
 ): readonly NamedHandler[] {
   const { aclToken, aclTokens, ...others } = aclReadMethods;
-  const byAccessor = whereTokensAre(served, tokenHandler(served));
+  const byAccessor = inTokenDatacenter(served, tokenHandler(served));
   const bySecret = ownTokenHandler(admin, served.config().datacenter);
   return [
     ...readHandlers(served, ...Object.values(others)),
     [aclToken.method, (args, call) => (args.text("TokenIDType") === "accessor" ? byAccessor : bySecret)(args, call)],
-    [aclTokens.method, whereTokensAre(served, readHandler(served, aclTokens))],
-    ["ACL.TokenBatchRead", whereTokensAre(served, batchHandler(served, "tokens", "aclTokens"))],
+    [aclTokens.method, inTokenDatacenter(served, readHandler(served, aclTokens))],
+    ["ACL.TokenBatchRead", inTokenDatacenter(served, batchHandler(served, "tokens", "aclTokens"))],
     ["ACL.PolicyBatchRead", batchHandler(served, "policies", "aclPolicies")],
     ["ACL.RoleBatchRead", batchHandler(served, "roles", "aclRoles")],
     ["ACL.PolicyResolve", resolveHandler(admin, "policies")],
@@ -83,7 +83,7 @@ function batchHandler(
 }
 
 /** A datacenter without tokens of its own reads those of the primary one. */
-function whereTokensAre({ config }: HandlerContext, handler: RpcHandler): RpcHandler {
+function inTokenDatacenter({ config }: HandlerContext, handler: RpcHandler): RpcHandler {
   return (args, call) =>
     handler(
       datacenterStoresTokens(config())
