@@ -13,10 +13,10 @@ const policy = [
   ...["default-src", "form-action", "frame-ancestors"].map((directive) => `${directive} 'none'`),
   ...["script-src", "style-src", "img-src", "connect-src", "base-uri"].map((directive) => `${directive} 'self'`),
 ].join("; ");
-const guards = ["Content-Security-Policy", policy, "X-Frame-Options", "DENY", "Referrer-Policy", "no-referrer"];
-const forEver = [...guards, "Cache-Control", "public, max-age=31536000, immutable", "Vary", "Accept-Encoding"];
+const securityHeaders = ["Content-Security-Policy", policy, "X-Frame-Options", "DENY", "Referrer-Policy", "no-referrer"];
+const immutableHeaders = [...securityHeaders, "Cache-Control", "public, max-age=31536000, immutable", "Vary", "Accept-Encoding"];
 
-const unbuilt =
+const notBuiltMessage =
   "This agent runs from its TypeScript sources, which hold no built web UI. Import createAgent from the npm package " +
   "(on Deno too), or run `consul console -http-addr=ADDRESS` with the address of this agent.";
 
@@ -29,7 +29,7 @@ const files = new Map(
 
 /** `path` is the path under which the page is served, such as "/ui/". */
 export async function serveBundledUi(request: PageRequest, path: string, facts: PageConfig): Promise<HttpReply> {
-  if (bundle === undefined) return plainErrorReply(501, unbuilt);
+  if (bundle === undefined) return plainErrorReply(501, notBuiltMessage);
   if (typeof DecompressionStream === "undefined")
     return plainErrorReply(501, "The web UI needs DecompressionStream, which this runtime lacks. Use `consul console` instead.");
 
@@ -38,13 +38,14 @@ export async function serveBundledUi(request: PageRequest, path: string, facts: 
     // The browser resolves against the path as it was sent, in which "%2F" is no slash.
     const base = upwards(depth(target.split("?")[0] as string) - depth(path));
     const html = documentOf(bundle, base, rest.split("/")[1] || "overview", { ...facts, api: `${upwards(depth(path))}v1/` });
-    return fileReply("index.html", utf8(html), [...guards, "Cache-Control", "no-cache"]);
+    return fileReply("index.html", utf8(html), [...securityHeaders, "Cache-Control", "no-cache"]);
   }
   const zipped = files.get(rest);
   if (zipped === undefined) return plainErrorReply(404, "This version of the web UI has no such file. Load the page again.");
-  if (acceptsGzip(request.header("accept-encoding"))) return fileReply(rest, zipped, [...forEver, "Content-Encoding", "gzip"]);
+  if (acceptsGzip(request.header("accept-encoding")))
+    return fileReply(rest, zipped, [...immutableHeaders, "Content-Encoding", "gzip"]);
   const plain = new Blob([zipped as Uint8Array<ArrayBuffer>]).stream().pipeThrough(new DecompressionStream("gzip"));
-  return fileReply(rest, new Uint8Array(await new Response(plain).arrayBuffer()), forEver);
+  return fileReply(rest, new Uint8Array(await new Response(plain).arrayBuffer()), immutableHeaders);
 }
 
 const depth = (path: string): number => path.split("/").length - 2;

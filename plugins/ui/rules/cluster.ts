@@ -1,6 +1,6 @@
 /**
- * The health of the servers, from Raft, autopilot and gossip. The catalog is no source, because it
- * cannot change without a leader. An input that is missing or denied never counts as health.
+ * The health of the servers, from Raft, autopilot and gossip. The catalog is not used, because it
+ * cannot change without a leader. An input that is missing or denied never counts as healthy.
  */
 
 /** A server in /v1/operator/raft/configuration. */

@@ -9,7 +9,9 @@ import { t } from "./messages.ts";
 import { type AclRecord, isBuiltIn, type Kind, keyOf, recordApiPath, recordHref, titleOf } from "./records.ts";
 import { GrantsEditor, type RecordEditorProps } from "./sources.tsx";
 
-/** Holds only the user's changes, so that the other fields follow the agent. */
+/**
+ * Holds only the user's changes, so that the other fields keep showing the agent's latest values.
+ */
 export function Editor({ kind, saved }: { kind: Exclude<Kind, "auth-methods">; saved: AclRecord }) {
   const [draft, setDraft] = useState<{ base: AclRecord; changes: AclRecord }>();
   const mayNotWrite = useDenied("acl", "write");

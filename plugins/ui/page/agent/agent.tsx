@@ -28,7 +28,7 @@ import { Plugins } from "./plugins.tsx";
 
 /** Several times in each interval of the metrics, so that none is missed. */
 const metricsPollInterval = 3000;
-/** The names that a release lists. The page Nodes has all. */
+/** The number of agents that are named for each release. The page Nodes lists all. */
 const namesMax = 6;
 
 export function Page() {

@@ -20,7 +20,7 @@ const sampleOf = (metrics: Metrics) => ({
   processBytes: gaugeOf(metrics, "runtime.sys_bytes") || undefined,
 });
 
-/** Outlives the page, so that a look at another page leaves only a gap. */
+/** Survives navigation, so that visiting another page only leaves a gap in the charts. */
 let history: { readonly agent: string | undefined; readonly samples: readonly ReturnType<typeof sampleOf>[] } | undefined;
 
 /** A load balancer may lead to another agent, whose figures must not continue these lines. */

@@ -40,8 +40,8 @@ export function useLog(level: string, isPaused: boolean): ReadonlySignal<Followe
     };
     void (async () => {
       for (let failures = 0; !stop.signal.aborted; await pause(retryDelay(failures++), stop.signal)) {
-        const giveBack = tryReserveConnection();
-        if (giveBack === undefined) continue;
+        const releaseConnection = tryReserveConnection();
+        if (releaseConnection === undefined) continue;
         try {
           const response = await request("GET", "agent/monitor", {
             query: { loglevel: level, dc: undefined },
@@ -54,7 +54,7 @@ export function useLog(level: string, isPaused: boolean): ReadonlySignal<Followe
         } catch (error) {
           if (!stop.signal.aborted) disconnect(error);
         } finally {
-          giveBack();
+          releaseConnection();
         }
       }
     })();

@@ -54,22 +54,22 @@ export const apiExtensionSupport = signal<{ readonly changes?: boolean; readonly
 /** True if the agent has refused the token, or the lack of one. */
 export const isTokenRejected = signal(false);
 
-type Contact =
+type ConnectionState =
   | { readonly kind: "live" | "leaderless" }
   | { readonly kind: "stale"; readonly age: number }
   | { readonly kind: "unreachable"; readonly reason: string }
   | { readonly kind: "lost"; readonly respondedAt: number; readonly retryAt: number };
 
-const live: Contact = { kind: "live" };
-export const connectionState = signal<Contact>(live);
+const live: ConnectionState = { kind: "live" };
+export const connectionState = signal<ConnectionState>(live);
 export const agentLost = computed(() => connectionState.value.kind === "lost");
 
-/** Answers are valid within one scope: a datacenter, seen with a token. */
+/** Cached responses are valid only for one datacenter and one token. */
 export const cacheScope = computed(() => `${datacenter.value} ${settings.token.value}`);
 
-const beatInterval = 2000;
+const heartbeatInterval = 2000;
 /** Longer than the 7 s for which an agent holds a request while it looks for a server. */
-const beatTimeMax = 10_000;
+const heartbeatTimeout = 10_000;
 const freshAgeMax = 5000;
 const retryDelayMax = 30_000;
 
@@ -83,24 +83,30 @@ export function reconnectNow(): void {
   attempts.value++;
 }
 
-/** A blocking query cannot tell a quiet cluster from a frozen agent, so a small read repeats. */
+/**
+ * A blocking query cannot tell a quiet cluster from a frozen agent, so the page also polls with a
+ * small read.
+ */
 export function pollAgentLiveness(): void {
   effect(() => {
     void [cacheScope.value, attempts.value];
     const stop = new AbortController();
-    if (tabVisible.value) void beat(stop.signal);
+    if (tabVisible.value) void runHeartbeat(stop.signal);
     return () => stop.abort();
   });
 }
 
-async function beat(stop: AbortSignal): Promise<void> {
-  let acquainted = false;
+async function runHeartbeat(stop: AbortSignal): Promise<void> {
+  let isDiscovered = false;
   for (let failures = 0; !stop.aborted; ) {
-    const [found, known]: [Contact | undefined, boolean] = await Promise.all([sound(), acquainted || getAcquainted(stop)]);
+    const [found, known]: [ConnectionState | undefined, boolean] = await Promise.all([
+      probeConnection(),
+      isDiscovered || discoverAgent(stop),
+    ]);
     if (stop.aborted) return;
     // An agent that comes back may be of another version.
-    acquainted = known && found !== undefined;
-    const delay = found === undefined ? retryDelay(failures++) : beatInterval;
+    isDiscovered = known && found !== undefined;
+    const delay = found === undefined ? retryDelay(failures++) : heartbeatInterval;
     if (found !== undefined) {
       failures = 0;
       respondedAt = Date.now();
@@ -111,8 +117,8 @@ async function beat(stop: AbortSignal): Promise<void> {
 }
 
 /** Undefined if the agent is silent, or a proxy answers in its place. */
-async function sound(): Promise<Contact | undefined> {
-  const options = { query: { stale: true }, accept: [403, 429], signal: AbortSignal.timeout(beatTimeMax) };
+async function probeConnection(): Promise<ConnectionState | undefined> {
+  const options = { query: { stale: true }, accept: [403, 429], signal: AbortSignal.timeout(heartbeatTimeout) };
   try {
     const response = await request("GET", "catalog/node/-", options);
     await response.text();
@@ -129,14 +135,14 @@ async function sound(): Promise<Contact | undefined> {
 
 /** In a partition, a client's calls to its servers hang, while the client itself still answers. */
 const respondsLocally = (): Promise<boolean> =>
-  requestJson("GET", "agent/self", { signal: AbortSignal.timeout(beatInterval) }).then(
+  requestJson("GET", "agent/self", { signal: AbortSignal.timeout(heartbeatInterval) }).then(
     () => true,
     (error) => statusOf(error) === 403,
   );
 
-/** Returns false if it has to be repeated. */
-async function getAcquainted(stop: AbortSignal): Promise<boolean> {
-  const signal = AbortSignal.any([stop, AbortSignal.timeout(beatTimeMax)]);
+/** Reads the agent's identity and its API extensions. Returns false if that must be retried. */
+async function discoverAgent(stop: AbortSignal): Promise<boolean> {
+  const signal = AbortSignal.any([stop, AbortSignal.timeout(heartbeatTimeout)]);
   const has = async (path: string, query: Query) =>
     (await request("GET", path, { query: { ...query, stale: true }, accept: [403, 404, 405, 501], signal })).ok;
   try {
@@ -148,7 +154,7 @@ async function getAcquainted(stop: AbortSignal): Promise<boolean> {
     const [changes, since, repair] = await Promise.all([
       has("changes", { last: 0 }),
       has("health/since", { node: "-" }),
-      // This question is about the agent itself, which refuses it for another datacenter.
+      // This endpoint is about the agent itself, which refuses it for another datacenter.
       has("agent/check/runs", { dc: undefined }),
     ]);
     apiExtensionSupport.value = { changes, since, repair };

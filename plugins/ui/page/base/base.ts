@@ -8,9 +8,9 @@
  *   denial.ts                           the rule that a refused request lacks
  *   live.ts  connections.ts             blocking queries, within the browser's six connections
  *   turns.ts  json-list.ts              long work, and long answers, between frames
- *   keyboard.ts  commands.ts            keys and palette entries, offered by mounted components
+ *   keyboard.ts  commands.ts            keys and palette entries that mounted components register
  *
- * This file knows where the page has come from.
+ * This file reads the page's configuration and base URLs.
  */
 import type { PageConfig } from "../../facts.ts";
 

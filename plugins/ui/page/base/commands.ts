@@ -15,22 +15,22 @@ export interface Command {
   readonly run: () => unknown;
 }
 
-const offers: MountRegistry<readonly Command[]> = [];
+const pageRegistry: MountRegistry<readonly Command[]> = [];
 
 export const isAllowed = ({ writes }: Command): boolean => !writes || !(settings.readOnly.value || agentLost.value);
 
 /** Puts commands into the palette, and binds their keys, while the component is mounted. */
-export const useCommands = (commands: readonly Command[]): void => useMountRegistry(offers, commands);
+export const useCommands = (commands: readonly Command[]): void => useMountRegistry(pageRegistry, commands);
 
-const rowOffers: MountRegistry<readonly Command[]> = [];
+const rowRegistry: MountRegistry<readonly Command[]> = [];
 
-/** As {@link useCommands}, for the row that the keyboard is on. Its keys replace the page's. */
-export const useRowCommands = (commands: readonly Command[]): void => useMountRegistry(rowOffers, commands);
+/** As {@link useCommands}, for the focused row. Its keys replace the page's. */
+export const useRowCommands = (commands: readonly Command[]): void => useMountRegistry(rowRegistry, commands);
 
 export function registeredCommands(): Command[] {
-  const ofRow = rowOffers.flatMap(({ current }) => current);
+  const ofRow = rowRegistry.flatMap(({ current }) => current);
   // If a row cannot be removed, its "d" must not remove the subject of the whole page.
-  const ofPage = offers
+  const ofPage = pageRegistry
     .flatMap(({ current }) => current)
     .map((one) => (ofRow.length > 0 && one.writes ? { ...one, key: undefined } : one));
   return [...ofRow, ...ofPage].filter(isAllowed);

@@ -31,7 +31,7 @@ document.addEventListener("visibilitychange", claim);
 addEventListener("focus", claim);
 claim();
 
-/** Returns the function that gives the connection back, or undefined if the caller has to poll. */
+/** Returns the function that releases the connection, or undefined if the caller has to poll. */
 export function tryReserveConnection(): (() => void) | undefined {
   if (!tabInFront.peek() || blocking === blockingMax) return undefined;
   blocking++;

@@ -6,7 +6,7 @@ const openBrace = 0x7b;
 const closeBrace = 0x7d;
 
 /**
- * Parses a JSON list of objects with a pause after each, since a megabyte at once takes most of a
+ * Parses a JSON list of objects and yields after each, since a megabyte at once takes most of a
  * frame. `null` is an empty list. Throws a SyntaxError for any other text.
  */
 export function* parseList<Item>(bytes: Uint8Array): Steps<Item[]> {

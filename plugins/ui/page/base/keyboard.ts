@@ -5,11 +5,11 @@ import { settings } from "./settings.ts";
 /** A handler that returns false passes the key on. */
 export type KeyBindings = Readonly<Record<string, (() => unknown) | undefined>>;
 
-const offers: MountRegistry<KeyBindings> = [];
+const registry: MountRegistry<KeyBindings> = [];
 const sequenceTimeMax = 2000;
 
 /** Binds keys while the component is mounted. Text fields let only "Mod+" and Escape through. */
-export const useKeys = (keys: KeyBindings): void => useMountRegistry(offers, keys);
+export const useKeys = (keys: KeyBindings): void => useMountRegistry(registry, keys);
 
 export function listenToKeys(): void {
   let sequenceEnd = 0;
@@ -18,7 +18,7 @@ export function listenToKeys(): void {
     if (key === undefined) return;
     const name = event.timeStamp < sequenceEnd ? `g ${key}` : key;
     sequenceEnd = name === "g" ? event.timeStamp + sequenceTimeMax : 0;
-    if (offers.some(({ current }) => current[name] !== undefined && current[name]() !== false)) event.preventDefault();
+    if (registry.some(({ current }) => current[name] !== undefined && current[name]() !== false)) event.preventDefault();
   });
 }
 

@@ -1,6 +1,6 @@
 /**
- * Answers that keep themselves up to date. Components that ask the same question share one blocking
- * query. Reads are `stale`, so that they go on without a leader.
+ * Live queries: results that update automatically. Components that make the same request share one
+ * blocking query. Reads are `stale`, so that they keep working without a leader.
  */
 import { effect, type Signal, signal, untracked } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
@@ -24,11 +24,14 @@ interface LiveOptions<Data> {
   readonly query?: Query;
   /** Polls at this interval in milliseconds, for an endpoint that cannot block. */
   readonly every?: number;
-  /** The least milliseconds before the next request, for answers that cost the agent much. */
-  readonly restAfter?: (data: NoInfer<Data>) => number;
+  /** The minimum delay in milliseconds before the next request, for expensive responses. */
+  readonly delayAfter?: (data: NoInfer<Data>) => number;
   /** Statuses besides 2xx whose body is the answer. */
   readonly accept?: readonly number[];
-  /** Replaces JSON parsing. Each function is its own question: define it outside components. */
+  /**
+   * Replaces JSON parsing. The function is part of the query's key, so define it outside
+   * components.
+   */
   readonly read?: (response: Response, before: Data | undefined) => Promise<Data>;
 }
 
@@ -40,30 +43,30 @@ interface LiveQuery<Data> extends LiveOptions<Data> {
   stop?: () => void;
 }
 
-const gatherTime = 250;
+const blockingQueryIntervalMin = 250;
 const pollInterval = 2000;
 /** Shorter than the 60 s after which common proxies give up. */
 const wait = "50s";
 const responseTimeout = 70_000;
-/** After a large answer, the page rests this many times as long as it took to read it. */
-const restFactor = 4;
+/** After a large answer, the page waits this many times as long as it took to read it. */
+const delayFactor = 4;
 
 const liveQueries = new Map<string, unknown>();
 const refreshes = signal(0);
 
-/** Asks every question again now. A write calls it, since polled and paused answers would lag. */
+/** Refetches all live queries. Called after a write, since polled and paused results would lag. */
 export function refreshLiveQueries(): void {
   refreshes.value++;
 }
 
-/** Reads the answers of a path again even if they are unchanged, because their meaning has aged. */
+/** Refetches and parses the queries of a path even if their index has not changed. */
 export function reread(path: string): void {
   for (const liveQuery of liveQueries.values() as Iterable<LiveQuery<unknown>>)
     if (liveQuery.path === path) liveQuery.index = undefined;
   refreshLiveQueries();
 }
 
-/** Asks nothing while `path` is undefined. */
+/** Sends no request while `path` is undefined. */
 export function useLive<Data>(path: string | undefined, options: LiveOptions<Data> = {}): LiveResult<Data> {
   const { query = {}, every, accept, read } = options;
   const key = `${cacheScope.value} ${path}${queryText(query)} ${optionsKey({ every, accept, read })}`;
@@ -73,7 +76,8 @@ export function useLive<Data>(path: string | undefined, options: LiveOptions<Dat
     if (liveQuery === undefined) return;
     liveQuery.users++;
     liveQuery.stop ??= startPolling(liveQuery);
-    // The next page often asks the same, so the question outlives its last user by a moment.
+    // The next page often makes the same request, so the query is stopped one tick after its last
+    // user unmounts.
     return () =>
       void setTimeout(() => {
         if (--liveQuery.users > 0) return;
@@ -97,16 +101,16 @@ function startPolling<Data>(liveQuery: LiveQuery<Data>): () => void {
 
 async function follow<Data>(liveQuery: LiveQuery<Data>, stop: AbortSignal): Promise<void> {
   const { result } = liveQuery;
-  let giveBack: (() => void) | undefined;
+  let releaseConnection: (() => void) | undefined;
   for (let failures = 0; !stop.aborted; ) {
     try {
-      const readingTime = await fetchQuery(liveQuery, giveBack !== undefined, stop);
+      const readingTime = await fetchQuery(liveQuery, releaseConnection !== undefined, stop);
       failures = 0;
       if (!settings.live.value) break;
-      if (liveQuery.index !== undefined) giveBack ??= tryReserveConnection();
-      const interval = giveBack && liveQuery.index ? gatherTime : (liveQuery.every ?? pollInterval);
-      const rest = (result.value.data && liveQuery.restAfter?.(result.value.data)) || 0;
-      await pause(Math.max(interval - readingTime, rest, readingTime * restFactor), stop);
+      if (liveQuery.index !== undefined) releaseConnection ??= tryReserveConnection();
+      const interval = releaseConnection && liveQuery.index ? blockingQueryIntervalMin : (liveQuery.every ?? pollInterval);
+      const delay = (result.value.data && liveQuery.delayAfter?.(result.value.data)) || 0;
+      await pause(Math.max(interval - readingTime, delay, readingTime * delayFactor), stop);
     } catch (error) {
       if (stop.aborted) break;
       // The agent may come back with another state, in which the index means nothing.
@@ -115,7 +119,7 @@ async function follow<Data>(liveQuery: LiveQuery<Data>, stop: AbortSignal): Prom
       await pause(retryDelay(failures++), stop);
     }
   }
-  giveBack?.();
+  releaseConnection?.();
 }
 
 /** Returns the milliseconds that reading the answer took. */

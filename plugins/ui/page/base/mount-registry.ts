@@ -1,14 +1,14 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
 
-/** The offers of the mounted components, the newest first. */
-export type MountRegistry<Offer> = { current: Offer }[];
+/** The entries that mounted components have registered, the newest first. */
+export type MountRegistry<Entry> = { current: Entry }[];
 
-/** Keeps the latest `offer` in the list while the component is mounted. */
-export function useMountRegistry<Offer>(offers: MountRegistry<Offer>, offer: Offer): void {
-  const latest = useRef(offer);
-  latest.current = offer;
+/** Keeps the latest `entry` in the list while the component is mounted. */
+export function useMountRegistry<Entry>(registry: MountRegistry<Entry>, entry: Entry): void {
+  const latest = useRef(entry);
+  latest.current = entry;
   useLayoutEffect(() => {
-    offers.unshift(latest);
-    return () => void offers.splice(offers.indexOf(latest), 1);
-  }, [offers]);
+    registry.unshift(latest);
+    return () => void registry.splice(registry.indexOf(latest), 1);
+  }, [registry]);
 }

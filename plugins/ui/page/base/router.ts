@@ -13,7 +13,7 @@ export const localDatacenter = signal(pageConfig.datacenter ?? "");
 export const datacenter = computed(() => route.value.datacenter || localDatacenter.value);
 export const isLocalDatacenter = computed(() => datacenter.value === localDatacenter.value);
 
-/** Stands in an address for the agent's own datacenter, while its name is unknown. */
+/** The placeholder in a URL for the agent's own datacenter, while its name is unknown. */
 const unnamed = "-";
 
 function readAddress() {

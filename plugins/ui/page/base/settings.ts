@@ -2,26 +2,28 @@
 import { batch, computed, type Signal, signal } from "@preact/signals";
 import { pageConfig } from "./base.ts";
 
-/** A signal that the browser keeps. A stored value that does not fit is ignored. */
+/** A signal that is persisted in the browser's storage. An invalid stored value is ignored. */
 function stored<Value>(
   name: string,
   initial: Value,
-  fits: (value: Value) => boolean = (value) => typeof value === typeof initial,
+  isValid: (value: Value) => boolean = (value) => typeof value === typeof initial,
   storage: "localStorage" | "sessionStorage" = "localStorage",
 ): Signal<Value> {
   const key = `proconsul.${name}`;
   const kept = signal(initial);
-  tolerate(() => {
+  ignoreStorageErrors(() => {
     const value = JSON.parse(window[storage].getItem(key) ?? "");
-    if (fits(value)) kept.value = value;
+    if (isValid(value)) kept.value = value;
   });
   kept.subscribe((value) =>
-    tolerate(() => (value === initial ? window[storage].removeItem(key) : window[storage].setItem(key, JSON.stringify(value)))),
+    ignoreStorageErrors(() =>
+      value === initial ? window[storage].removeItem(key) : window[storage].setItem(key, JSON.stringify(value)),
+    ),
   );
   return kept;
 }
 
-function tolerate(access: () => void): void {
+function ignoreStorageErrors(access: () => void): void {
   try {
     access();
   } catch {
@@ -45,7 +47,7 @@ addEventListener("storage", ({ key, newValue }) => {
 });
 // A page in the back/forward cache gets no storage events.
 addEventListener("pageshow", ({ persisted }) =>
-  tolerate(() => {
+  ignoreStorageErrors(() => {
     if (persisted && localStorage.getItem(`proconsul.${savedName}`) === null) savedToken.value = "";
   }),
 );
@@ -62,7 +64,7 @@ export function signIn(token: string, stay: boolean): void {
 
 export function signOut(): void {
   // Another tab may have saved a token since this one was opened.
-  tolerate(() => localStorage.removeItem(`proconsul.${savedName}`));
+  ignoreStorageErrors(() => localStorage.removeItem(`proconsul.${savedName}`));
   signIn("", true);
 }
 

@@ -3,11 +3,11 @@ import type { Steps } from "../../../../core/limits/steps.ts";
 /** In milliseconds: a quarter of a frame. */
 const turnMax = 4;
 
-/** Does long work in turns, so that the browser can scroll and draw meanwhile. */
+/** Runs long work in time slices, so that the browser can scroll and draw meanwhile. */
 export async function betweenFrames<Result>(steps: Steps<Result>): Promise<Result> {
   for (let end = 0; ; ) {
     const step = steps.next();
-    // The caller's drawing gets a turn of its own, too.
+    // Also yield after the last step, so that the caller renders in a new time slice.
     if (step.done || performance.now() > end) end = (await nextTurn()) + turnMax;
     if (step.done) return step.value;
   }

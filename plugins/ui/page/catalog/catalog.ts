@@ -10,7 +10,7 @@
  *   owner.ts  repairs.tsx       maintenance, removal, running a check
  *   search.ts  listing.tsx      the lists of services and of nodes
  *   detail.tsx                  the frame of one service or node
- *   health.tsx  instances.tsx   marks, pulses, and a table of instances
+ *   health.tsx  instances.tsx   health icons, timelines, and a table of instances
  */
 import { awaitsFirstResult, startingTimeMax } from "../../../../core/catalog/health/health.ts";
 import { apiExtensionSupport } from "../base/agent.ts";
@@ -60,7 +60,7 @@ async function noticeDismissal(response: Response): Promise<void> {
 async function read(response: Response, before: Catalog | undefined): Promise<Catalog> {
   const records = await betweenFrames(parseList<NodeRecord>(new Uint8Array(await response.arrayBuffer())));
   timeStartingChecks(records);
-  // This follows the nodes, so that a service is never missing from both answers.
+  // Outages are read after the nodes, so that a service is never missing from both responses.
   const options = { query: { stale: true }, accept: [403, 404, 501] };
   const outages = apiExtensionSupport.value.since === false ? undefined : await request("GET", outagesPath, options);
   latestOutagesJson = outages?.ok ? await outages.text() : "[]";

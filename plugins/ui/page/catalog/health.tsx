@@ -56,21 +56,22 @@ function useWorstWarning(subject: CatalogItem): GroupedWarning | undefined {
   return subject.kind === "node" ? worst.get(subject.name) : undefined;
 }
 
-export function WarningSummary({ warning, class: look }: { warning: GroupedWarning; class?: string }) {
+export function WarningSummary({ warning, class: className }: { warning: GroupedWarning; class?: string }) {
   const { summary, lang } = translateWarning(warning);
   return (
-    <span class={look} lang={lang} title={summary}>
+    <span class={className} lang={lang} title={summary}>
       {summary}
     </span>
   );
 }
 
-export function StateCell({ subject, class: look }: { subject: CatalogItem; class: string }) {
+export function StateCell({ subject, class: className }: { subject: CatalogItem; class: string }) {
   const isOutOfDate = useShownHealth()(subject) !== subject.health;
   const warning = useWorstWarning(subject);
-  if (subject.health === "ok" && !isOutOfDate && !warning) return <td class={`fit no-phone faint ${look}`}>{healthLabels.ok}</td>;
+  if (subject.health === "ok" && !isOutOfDate && !warning)
+    return <td class={`fit no-phone faint ${className}`}>{healthLabels.ok}</td>;
   return (
-    <td class={`${warning ? "max" : "fit"} under ${look}`}>
+    <td class={`${warning ? "max" : "fit"} under ${className}`}>
       <div class="row-state">
         {isOutOfDate && <b class="medium">{t.outOfDate}</b>}
         {subject.health !== "ok" && (
@@ -134,7 +135,7 @@ const strokes = {
 /** The worst state of each half hour. A time that is unknown, or without an instance, is grey. */
 export function HealthTimeline({ subject, past }: { subject: Service | Instance; past: RecentHistory }) {
   const periods = past.of(subject);
-  // Most days are quiet, and stay the same picture through any change of the catalog.
+  // Most timelines are unaffected by a change of the catalog, so they are not rendered again.
   return useMemo(() => <Strokes periods={periods} past={past} />, [JSON.stringify(periods), past.start]);
 }
 
@@ -158,7 +159,7 @@ function Strokes({ periods, past }: { periods: readonly HealthPeriod[]; past: Pi
     .map(nameOf)
     .join(", ");
   const outages = t.outages(mergeTimeRanges(periods.filter(isUnhealthy)).length);
-  // A quiet day has no time to name, so the Tab key passes it.
+  // A timeline without problems has no times to announce, so it is not a tab stop.
   return (
     <div class="timed" data-times={times}>
       <svg

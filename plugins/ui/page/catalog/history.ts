@@ -17,7 +17,7 @@ import {
 
 export const changesMax = 10_000;
 
-interface Memory {
+interface ChangeHistory {
   /** Oldest first. */
   readonly changes: readonly Change[];
   /** No change after this time is missing. */
@@ -26,15 +26,16 @@ interface Memory {
   readonly restores: readonly Change[];
 }
 
-async function readChanges(response: Response, before: Memory | undefined): Promise<Memory> {
+async function readChanges(response: Response, before: ChangeHistory | undefined): Promise<ChangeHistory> {
   const all: Change[] = [...(before?.changes ?? []), ...(await response.json())];
   const afterReset = all.slice(all.findLastIndex(({ Kind }) => Kind === "reset") + 1);
-  // The servers forget more wisely than by age alone. After an error, the query restarts.
+  // The servers do not evict changes by age alone, so the page reloads the history instead of
+  // trimming it. Throwing restarts the query.
   if (before && (afterReset.length < all.length || all.length > 2 * changesMax))
     throw new Error("The change history has to be read again");
   const changes = before ? all : afterReset.slice(-changesMax);
-  const told = before?.knownFrom ?? Date.parse(response.headers.get("X-Consul-Changes-Since") ?? "");
-  const knownFrom = changes.length === all.length ? told || 0 : Date.parse(changes[0]?.Time ?? "") || Date.now();
+  const reportedFrom = before?.knownFrom ?? Date.parse(response.headers.get("X-Consul-Changes-Since") ?? "");
+  const knownFrom = changes.length === all.length ? reportedFrom || 0 : Date.parse(changes[0]?.Time ?? "") || Date.now();
   return { changes, knownFrom, restores: restoresOf(response) };
 }
 
@@ -44,7 +45,7 @@ function restoresOf({ headers }: Response): readonly Change[] {
 }
 
 /** `kind` is a list with commas. */
-export function useChanges(kind: string): Memory | undefined {
+export function useChanges(kind: string): ChangeHistory | undefined {
   const query = { kind, values: "false", state: "false" };
   return useLive(apiExtensionSupport.value.changes ? "changes" : undefined, { query, read: readChanges }).data ?? undefined;
 }
@@ -54,7 +55,10 @@ async function readSince(response: Response) {
   return new Map(rows.filter((row) => row.Status !== "passing").map((row) => [nodeScopedKey(row.Node, row.CheckID), row]));
 }
 
-/** Returns a function that tells when a subject took its state, or the first of some checks did. */
+/**
+ * Returns a function that gives the time at which a subject entered its state. For a list of
+ * checks, it gives the earliest such time.
+ */
 export function useStateSince(): (of: CatalogItem | readonly Check[]) => number | undefined {
   const { data } = useLive(apiExtensionSupport.value.since ? "health/since" : undefined, { read: readSince });
   const first = (checks: readonly Check[]) =>
@@ -75,7 +79,7 @@ export function useStateSince(): (of: CatalogItem | readonly Check[]) => number 
 }
 
 /** The last 24 hours. */
-export interface RecentHistory extends Memory {
+export interface RecentHistory extends ChangeHistory {
   readonly start: number;
   /** The spans of a sidecar are listed under its service. */
   readonly spans: readonly FailureSpan[];
@@ -86,19 +90,25 @@ export interface RecentHistory extends Memory {
 const dayStart = computed(() => Math.ceil(now.value / minute) * minute - day);
 
 export function useRecentHistory(catalog: Catalog): RecentHistory | undefined {
-  const memory = useChanges("node,service,check,leader");
+  const changeHistory = useChanges("node,service,check,leader");
   const start = dayStart.value;
   // Checks change far more often than registrations, which are therefore not read again each time.
-  const registered = useMemo(() => memory?.changes.filter(({ Kind }) => Kind === "node" || Kind === "service") ?? [], [memory]);
+  const registered = useMemo(
+    () => changeHistory?.changes.filter(({ Kind }) => Kind === "node" || Kind === "service") ?? [],
+    [changeHistory],
+  );
   const byService = useMemo(
     () => groupBy(registrationSpansOf(registered), ({ service }) => service),
     [registered[0], registered.length],
   );
-  return useMemo(() => memory && pastOf(memory, byService, catalog, start), [memory, catalog, start]);
+  return useMemo(
+    () => changeHistory && recentHistoryOf(changeHistory, byService, catalog, start),
+    [changeHistory, catalog, start],
+  );
 }
 
-function pastOf(
-  memory: Memory,
+function recentHistoryOf(
+  changeHistory: ChangeHistory,
   byService: ReadonlyMap<string, RegistrationSpan[]>,
   catalog: Catalog,
   start: number,
@@ -107,7 +117,7 @@ function pastOf(
   const served = new Map<string, Pick<Check, "ServiceID" | "ServiceName">>();
   for (const { name, record, sidecars } of catalog.instances)
     for (const { key } of sidecars) served.set(key, { ServiceID: record.ID, ServiceName: name });
-  const spans = failureSpansOf(memory.changes, present, memory.knownFrom)
+  const spans = failureSpansOf(changeHistory.changes, present, changeHistory.knownFrom)
     .filter(({ to }) => to > start)
     .map((span) => {
       const instance = served.get(nodeScopedKey(span.check.Node, span.check.ServiceID));
@@ -121,7 +131,7 @@ function pastOf(
       "key" in subject ? nodeScopedKey(node, id) === subject.key : !isNode || node === subject.name;
     const all = byService.get(service)?.filter(isOwn) ?? [];
     const open = new Set(all.filter(({ to }) => to === Infinity).map(({ node, id }) => nodeScopedKey(node, id)));
-    // Those that no change has registered are older than the history.
+    // An instance without a registration in the history was registered before the history began.
     const add = (node: string, id: string) =>
       open.has(nodeScopedKey(node, id)) || all.push({ node, id, service, from: -Infinity, to: Infinity });
     if ("health" in subject) {
@@ -129,11 +139,11 @@ function pastOf(
       else for (const { node, record } of subject.kind === "service" ? subject.instances : [subject]) add(node.name, record.ID);
     }
     const lifetimes = all.map(({ node, id, from, to }) => ({
-      from: Math.max(from, memory.knownFrom),
+      from: Math.max(from, changeHistory.knownFrom),
       to,
       spans: [...new Set([id, ""])].flatMap((id) => spansOn.get(nodeScopedKey(node, id)) ?? []),
     }));
     return healthPeriodsOf(lifetimes, subject.kind !== "service").filter(({ to }) => to > start);
   };
-  return { ...memory, start, spans, of };
+  return { ...changeHistory, start, spans, of };
 }

@@ -186,7 +186,7 @@ export function groupBy<Item>(
 export const aggregateHealth = (checks: readonly Check[]): Health => instanceState(checks.map(healthOf));
 
 /**
- * Comparing names costs more than all else, so the known positions serve until a new name appears.
+ * Sorting names is the most expensive step, so the known ranks are reused until a new name appears.
  */
 function* ranksOf(records: readonly NodeRecord[], known: Catalog["ranks"] = new Map()): Steps<Catalog["ranks"]> {
   if (records.every(({ Services }) => (Services ?? []).every(({ Service }) => known.has(Service)))) return known;
@@ -195,7 +195,10 @@ function* ranksOf(records: readonly NodeRecord[], known: Catalog["ranks"] = new 
   return new Map((yield* sortInSteps([...names], compareNames)).map((name, rank) => [name, rank]));
 }
 
-/** Pauses, because thousands of instances take longer than a frame. `before` only saves work. */
+/**
+ * Yields between steps, because thousands of instances take longer than a frame. `before` only
+ * saves work.
+ */
 export function* buildCatalog(records: readonly NodeRecord[], before?: Catalog, outages: readonly Outage[] = []): Steps<Catalog> {
   const ranks = yield* ranksOf(records, before?.ranks);
   const order: Order = (a, b) => worstFirst(a, b) || ranks.get(a.name)! - ranks.get(b.name)!;

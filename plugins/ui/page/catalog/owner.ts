@@ -1,5 +1,5 @@
 /**
- * Requests that repair. They go to the agent that owns a node, since it would undo a change of the
+ * Repair requests. They go to the agent that owns a node, since it would undo a change of the
  * catalog. A node without an agent is changed in the catalog.
  */
 import { apiExtensionSupport, connectionState, self } from "../base/agent.ts";
@@ -12,7 +12,10 @@ export type InstanceOrNode = Instance | Node;
 const encode = encodeURIComponent;
 const nodeOf = (target: InstanceOrNode): Node => (target.kind === "node" ? target : target.node);
 
-/** The path of the node's agent. Undefined if it is out of reach: Consul passes nothing on. */
+/**
+ * The path of the node's agent. Undefined if it cannot be reached: Consul does not forward requests
+ * to other agents.
+ */
 function ownerPath({ name, agent }: Node): string | undefined {
   // The name has to stay one segment of the path, or the request would reach another agent.
   if (agent !== "alive" || /^\.\.?$|\//.test(name)) return undefined;

@@ -43,14 +43,14 @@ export function dismissCommand(subject: CatalogItem): Command | undefined {
 }
 
 /** Works on one target after the other. Stops at the first failure, and says how far it got. */
-async function inTurn(
+async function runSequentially(
   targets: readonly owner.InstanceOrNode[],
   action: (target: owner.InstanceOrNode) => Promise<unknown>,
 ): Promise<void> {
   const begunIn = cacheScope.value;
   for (const [done, target] of targets.entries()) {
     const progress = t.stoppedAt(titleOf(target), done, targets.length);
-    // The rest must not hit namesakes in another datacenter.
+    // The remaining requests must not affect targets of the same name in another datacenter.
     if (cacheScope.value !== begunIn) throw new Error(progress);
     await action(target).catch((error: Error) => {
       if (targets.length > 1) error.message += `\n${progress}`;
@@ -86,17 +86,17 @@ export function maintenanceCommand(subjects: readonly CatalogItem[]): (Command &
   const targets = all.filter(owner.canSetMaintenance);
   if (targets.length === 0) return undefined;
   const title = titleOfAll(subjects);
-  const resting = targets.filter(owner.inMaintenance);
+  const inMaintenance = targets.filter(owner.inMaintenance);
   const common = { key: "m", writes: true };
-  if (resting.length === 0) {
-    const run = () => openDialog(<MaintenanceDialog title={title} targets={targets} beyond={all.length - targets.length} />);
+  if (inMaintenance.length === 0) {
+    const run = () => openDialog(<MaintenanceDialog title={title} targets={targets} skipped={all.length - targets.length} />);
     return { ...common, label: t.maintain(title), short: t.maintenance, icon: "pause", run };
   }
   const label = t.resume(title);
-  const end = () => inTurn(resting, (target) => owner.setMaintenance(target, false));
+  const end = () => runSequentially(inMaintenance, (target) => owner.setMaintenance(target, false));
   const openConfirmation = () =>
-    confirm({ title: label, icon: "play", body: shortNameList(resting), action: t.endMaintenance, run: end });
-  return { ...common, label, short: t.endMaintenance, icon: "play", run: resting.length === 1 ? end : openConfirmation };
+    confirm({ title: label, icon: "play", body: shortNameList(inMaintenance), action: t.endMaintenance, run: end });
+  return { ...common, label, short: t.endMaintenance, icon: "play", run: inMaintenance.length === 1 ? end : openConfirmation };
 }
 
 const namedMax = 3;
@@ -106,22 +106,22 @@ export const shortNameList = (all: readonly CatalogItem[]): string =>
 function MaintenanceDialog({
   title,
   targets,
-  beyond,
+  skipped,
 }: {
   title: string;
   targets: readonly owner.InstanceOrNode[];
-  beyond: number;
+  skipped: number;
 }) {
   const reason = useRef<HTMLInputElement>(null);
   const instances = targets.flatMap((target) => (target.kind === "node" ? target.instances : target));
   const begin = () => {
     const text = reason.current?.value;
-    return inTurn(targets, (target) => owner.setMaintenance(target, true, text)).then(closeDialog);
+    return runSequentially(targets, (target) => owner.setMaintenance(target, true, text)).then(closeDialog);
   };
   return (
     <Dialog title={t.maintain(title)} icon="pause">
       <p class="dim">
-        {t.leftOut(instances.length)} {beyond > 0 && t.beyond(beyond)}
+        {t.leftOut(instances.length)} {skipped > 0 && t.beyond(skipped)}
       </p>
       <label>
         <span class="small dim">{t.reason}</span>
@@ -139,10 +139,10 @@ function MaintenanceDialog({
   );
 }
 
-async function bringBack(targets: readonly owner.InstanceOrNode[]): Promise<void> {
+async function undoRemoval(targets: readonly owner.InstanceOrNode[]): Promise<void> {
   const within = datacenter.value;
   const newer: owner.InstanceOrNode[] = [];
-  await inTurn(targets, async (target) => newer.push(...(await owner.registerAgain(target))));
+  await runSequentially(targets, async (target) => newer.push(...(await owner.registerAgain(target))));
   if (newer.length > 0) notify({ health: "warn", text: t.keptNewer(shortNameList(newer)) }, within);
 }
 
@@ -150,12 +150,12 @@ export function removeCommand(subjects: readonly CatalogItem[]): Command | undef
   const all = targetsOf(subjects);
   const targets = all.filter(owner.canRemove);
   if (targets.length === 0) return undefined;
-  const beyond = all.length - targets.length;
-  const title = titleOfAll(beyond > 0 ? targets : subjects);
+  const skipped = all.length - targets.length;
+  const title = titleOfAll(skipped > 0 ? targets : subjects);
   const run = async () => {
     const within = datacenter.value;
-    await inTurn(targets, owner.removeFromCatalog);
-    notify({ text: t.removed(title), undo: targets.every(owner.canRestore) ? () => bringBack(targets) : undefined }, within);
+    await runSequentially(targets, owner.removeFromCatalog);
+    notify({ text: t.removed(title), undo: targets.every(owner.canRestore) ? () => undoRemoval(targets) : undefined }, within);
   };
   const openConfirmation = () => {
     const nodes = targets.filter((target) => target.kind === "node");
@@ -164,7 +164,7 @@ export function removeCommand(subjects: readonly CatalogItem[]): Command | undef
     const sentences = [
       t.goWith(carried, targets.flatMap(owner.ownChecks).length),
       nodes.some(({ agent }) => agent === "lost") && t.comesBack,
-      beyond > 0 && t.beyond(beyond),
+      skipped > 0 && t.beyond(skipped),
     ];
     confirm({ title: t.confirmRemove(title), body: sentences.filter(Boolean).join(" "), action: t.removeIt(title), run });
   };

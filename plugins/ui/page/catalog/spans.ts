@@ -53,7 +53,9 @@ export function stateBefore(Before: Check, After: Check | null, lasted: number, 
   return isStart ? "starting" : checkState(Before, lasted);
 }
 
-/** `present` are today's checks. A state that no change has begun is dated `knownFrom`. */
+/**
+ * `present` are the current checks. A state that is older than all changes starts at `knownFrom`.
+ */
 export function failureSpansOf(changes: readonly Change[], present: readonly Check[], knownFrom: number): FailureSpan[] {
   const spans: FailureSpan[] = [];
   const begun = new Map<string, { from: number; check: Check | null }>();
@@ -148,10 +150,10 @@ export function healthPeriodsOf(lifetimes: readonly RegistrationWithFailures[], 
   return periods;
 }
 
-/** Joins stretches that overlap or touch. The result is oldest first. */
-export function mergeTimeRanges(stretches: readonly TimeRange[]): TimeRange[] {
+/** Merges ranges that overlap or touch. The result is oldest first. */
+export function mergeTimeRanges(ranges: readonly TimeRange[]): TimeRange[] {
   const all: { from: number; to: number }[] = [];
-  for (const { from, to } of stretches.toSorted((a, b) => a.from - b.from)) {
+  for (const { from, to } of ranges.toSorted((a, b) => a.from - b.from)) {
     const last = all.at(-1);
     if (last !== undefined && from <= last.to) last.to = Math.max(last.to, to);
     else all.push({ from, to });

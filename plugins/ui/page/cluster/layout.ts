@@ -1,7 +1,7 @@
 /**
  * The geometry of the map, in units of its view box, with the origin in the middle. The distance
- * from the middle is the round trip. The direction is only a likeness, since coordinates have eight
- * dimensions.
+ * from the middle is the round trip. The direction is only an approximation, since coordinates have
+ * eight dimensions.
  */
 export interface Point {
   readonly x: number;

@@ -26,7 +26,10 @@ type Dot = RelativeCoordinate & Point & { readonly node: Node };
 const dotsMax = 300;
 const namesMax = 13;
 const zonesMax = 6;
-/** The name of a zone stands outside of its middlemost node, at the first free distance. */
+/**
+ * A zone's label is placed outward from its most central node, at the first of these distances that
+ * is free.
+ */
 const zoneGaps = [80, 105, 55];
 
 const shapeOf = (node: Node) => (node.agent === "lost" ? "lost" : roleOf(node) === "server" ? "server" : "client");
@@ -102,23 +105,23 @@ function Drawing({ origin, dots, leader }: { origin: string; dots: readonly Dot[
   const names = [origin, ...dots.map(({ node }) => node.name), ...zones.map(([zone]) => zone)];
   const labelOf = (name: string) => markInvisible(shortLabel(name, names));
   const labels = new LabelPlacer([{ x: 0, y: 0 }, ...dots]);
-  const fixed = (name: string, y: number, look: string) => {
+  const fixed = (name: string, y: number, className: string) => {
     const text = labelOf(name);
     labels.reserve(text, { x: 0, y });
     return (
-      <text key={text} class={look} y={y} dy="4" text-anchor="middle">
+      <text key={text} class={className} y={y} dy="4" text-anchor="middle">
         {text !== name && <title>{displayName(name)}</title>}
         {text}
       </text>
     );
   };
-  const beside = (name: string, points: readonly Point[], look: string) => {
+  const beside = (name: string, points: readonly Point[], className: string) => {
     const text = labelOf(name);
     for (const point of points) {
       const spot = labels.beside(text, point);
       if (spot)
         return (
-          <text key={name} class={look} x={spot.x} y={spot.y} dy="4" text-anchor={spot.anchor}>
+          <text key={name} class={className} x={spot.x} y={spot.y} dy="4" text-anchor={spot.anchor}>
             {text !== name && <title>{displayName(name)}</title>}
             {text}
           </text>

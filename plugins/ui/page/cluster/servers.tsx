@@ -15,9 +15,9 @@ const marks = { alive: "ok", unhealthy: "warn", failed: "crit", unknown: "lost" 
 
 export function Servers({ cluster: { servers, leader } }: { cluster: ClusterHealth }) {
   const rows = servers.toSorted((a, b) => Number(b.Leader) - Number(a.Leader) || compareNames(a.Node, b.Node));
-  const heirs = rows.filter(({ Leader, Voter, state }) => leader && !Leader && Voter && state === "alive");
-  const toAny = heirs.length > 0 ? handOver() : undefined;
-  useCommands(toAny ? [toAny] : []);
+  const candidates = rows.filter(({ Leader, Voter, state }) => leader && !Leader && Voter && state === "alive");
+  const transferToAny = candidates.length > 0 ? transferLeadershipCommand() : undefined;
+  useCommands(transferToAny ? [transferToAny] : []);
   const versionOf = useMemberVersions();
   const { worst } = useAgentWarnings();
   const healthOf = ({ Node, state }: PeerWithHealth) => {
@@ -25,7 +25,7 @@ export function Servers({ cluster: { servers, leader } }: { cluster: ClusterHeal
     return warning ? worstHealth([marks[state], healthOfWarning(warning)]) : marks[state];
   };
   const commands = (server: PeerWithHealth): Command[] => [
-    ...(heirs.includes(server) ? [handOver(server)] : []),
+    ...(candidates.includes(server) ? [transferLeadershipCommand(server)] : []),
     { label: t.copyAddress, icon: "copy", key: "c", run: () => copyText(server.Address) },
   ];
   const columns = [
@@ -63,7 +63,7 @@ export function Servers({ cluster: { servers, leader } }: { cluster: ClusterHeal
       <td class="fit no-phone faint optional-2">{displayName(versionOf(server.Node) ?? server.report?.Version ?? "—")}</td>
       <td class="fit num no-phone">
         {server.Leader ? (
-          <CommandButton class="tiny" command={toAny} icon={undefined}>
+          <CommandButton class="tiny" command={transferToAny} icon={undefined}>
             {t.handOver}
           </CommandButton>
         ) : (
@@ -85,8 +85,8 @@ function Progress({ server: { report, Leader }, leaderIndex }: { server: PeerWit
     return (
       <>
         {/* One wide cell would stay wide when a narrow window hides columns. */}
-        {["optional-1", "num optional-4", "num optional-3", "num optional-1", "optional-2"].map((look, column) => (
-          <td key={column} class={`fit no-phone faint ${look}`}>
+        {["optional-1", "num optional-4", "num optional-3", "num optional-1", "optional-2"].map((className, column) => (
+          <td key={column} class={`fit no-phone faint ${className}`}>
             —
           </td>
         ))}
@@ -108,13 +108,13 @@ function Progress({ server: { report, Leader }, leaderIndex }: { server: PeerWit
   );
 }
 
-/** Without an heir, Raft chooses one. */
-function handOver(heir?: PeerWithHealth): Command {
+/** Without a target, Raft chooses one. */
+function transferLeadershipCommand(target?: PeerWithHealth): Command {
   const run = async () => {
-    const { ok } = await request("POST", "operator/raft/transfer-leader", { query: { id: heir?.ID }, accept: [404, 501] });
+    const { ok } = await request("POST", "operator/raft/transfer-leader", { query: { id: target?.ID }, accept: [404, 501] });
     notify(ok ? { text: t.handedOver } : { health: "warn", text: t.cannotHandOver });
   };
-  return { label: heir ? t.handTo(displayName(heir.Node)) : t.handOverAny, icon: "crown", writes: true, run };
+  return { label: target ? t.handTo(displayName(target.Node)) : t.handOverAny, icon: "crown", writes: true, run };
 }
 
 /** Appears when a majority is lost, and not during an ordinary election. */

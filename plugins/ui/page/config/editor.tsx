@@ -21,7 +21,7 @@ interface Draft {
   readonly text: string;
 }
 
-/** Drafts outlive a look at another page, but not the tab or a sign-out. */
+/** Drafts survive navigation, but not closing the tab or signing out. */
 const drafts = signal<ReadonlyMap<string, Draft>>(new Map());
 onSignOut(() => {
   drafts.value = new Map();
@@ -48,9 +48,9 @@ interface DocumentProps {
   readonly text: string | undefined;
   /** Leaves the page of a new document, which has nothing to read. */
   readonly cancel?: () => void;
-  /** Resolves with the stored text, and writes nothing, if that is no longer `base`. */
+  /** If the stored text is no longer `base`, writes nothing and resolves with that text. */
   readonly save: (fields: Fields, base: string) => Promise<string | undefined>;
-  /** Stands in the place of a document without text or draft. */
+  /** Shown if there is neither a text nor a draft. */
   readonly children?: ComponentChildren;
 }
 
@@ -144,14 +144,14 @@ function Editor({ draftKey, draft, cancel, save }: DocumentProps & { draftKey: s
 /** Consul answers a wrong definition with 400 or 500, and its text is the explanation. */
 function SaveError({ error }: { error: unknown }) {
   const explained = explainError(error);
-  const isVerdict =
+  const isValidationError =
     [400, 500].includes(statusOf(error) ?? 0) && !/No cluster leader|rpc error getting client/.test(explained.details);
   return (
     <div class="banner crit" role="alert">
       <HealthIcon health="crit" />
       <div class="grow">
-        {isVerdict ? t.refused : explained.text}
-        {isVerdict ? <pre>{explained.details}</pre> : <NoticeErrorDetails {...explained} />}
+        {isValidationError ? t.refused : explained.text}
+        {isValidationError ? <pre>{explained.details}</pre> : <NoticeErrorDetails {...explained} />}
       </div>
     </div>
   );

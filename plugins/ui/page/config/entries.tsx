@@ -145,7 +145,8 @@ export function EntryPage({ kind, name }: { kind: string; name: string }) {
     return undefined;
   };
   const run = async () => {
-    // Consul 1.8 ignores `cas` in a deletion, and our agent under its servers refuses it.
+    // Consul 1.8 ignores `cas` in a deletion, and our client agent refuses it if its servers run
+    // Consul 1.8.
     const current = await readCurrent(path);
     const remove = (cas?: number) => requestJson("DELETE", path, { query: { ...primaryDatacenterQuery(), cas } });
     const done =

@@ -11,6 +11,9 @@ export function primaryDatacenterQuery(): { readonly dc?: string } {
 
 export const entryPath = (kind: string, name: string): string => `config/${encodeURIComponent(kind)}/${encodeURIComponent(name)}`;
 
-/** Consul 1.8 says so in words. An agent of ours under its servers answers 501. */
+/**
+ * Consul 1.8 says so in the error message. Our client agent answers 501 if its servers run Consul
+ * 1.8.
+ */
 export const isUnknownKind = (error: Error & { readonly status?: number }): boolean =>
   error.status === 501 || /invalid config entry kind/i.test(error.message);

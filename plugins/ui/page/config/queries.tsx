@@ -166,7 +166,7 @@ function Execution({ query }: { query: PreparedQuery }) {
   const [result, setResult] = useState<Result>();
   const execute = async () => {
     setResult(undefined);
-    // A template has no meaning under its ID.
+    // A template must be executed by a name that matches it, not by its ID.
     setResult(await requestJson<Result>("GET", `${pathOf(isTemplate(query) ? name : query.ID)}/execute`));
   };
   const isInvalid = isTemplate(query) && (name === "" || !name.toLowerCase().startsWith(query.Name.toLowerCase()));

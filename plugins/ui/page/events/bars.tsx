@@ -19,7 +19,7 @@ interface BarsProps {
 }
 
 const barCount = 48;
-/** A short memory gets finer bars, or it would all be in the last one. */
+/** A short history gets finer bars, or it would all be in the last one. */
 const fineSteps = [minute, 5 * minute];
 const usualStep = 30 * minute;
 const clamp = (bar: number): number => Math.max(0, Math.min(barCount - 1, Math.floor(bar)));
@@ -37,17 +37,17 @@ export function EventHistogram({ groups, oldest, period, onChoose }: BarsProps) 
     all: 0,
     critical: 0,
   }));
-  for (const { at, turn } of groups) {
+  for (const { at, transition } of groups) {
     const bar = bars[Math.floor((at - start) / step)];
     if (bar === undefined) continue;
     bar.all++;
-    if (turn?.[1] === "crit") bar.critical++;
+    if (transition?.[1] === "crit") bar.critical++;
   }
   const highest = Math.max(1, ...bars.map(({ all }) => all));
-  const hand = useRef({ anchor: barCount - 1, end: barCount - 1 });
+  const selection = useRef({ anchor: barCount - 1, end: barCount - 1 });
   const choose = (end: number, widens: boolean) => {
-    const anchor = widens ? hand.current.anchor : end;
-    hand.current = { anchor, end };
+    const anchor = widens ? selection.current.anchor : end;
+    selection.current = { anchor, end };
     onChoose({ from: bars[Math.min(anchor, end)]!.from, to: bars[Math.max(anchor, end)]!.to });
   };
   const onPointer = ({ currentTarget, type, pointerId, clientX, shiftKey }: PointerEvent) => {
@@ -57,10 +57,10 @@ export function EventHistogram({ groups, oldest, period, onChoose }: BarsProps) 
     if (type === "pointerdown") {
       chart.setPointerCapture(pointerId);
       choose(bar, shiftKey);
-    } else if (chart.hasPointerCapture(pointerId) && bar !== hand.current.end) choose(bar, true);
+    } else if (chart.hasPointerCapture(pointerId) && bar !== selection.current.end) choose(bar, true);
   };
   const onKeyDown = (event: KeyboardEvent) => {
-    const end = period ? hand.current.end : barCount;
+    const end = period ? selection.current.end : barCount;
     const bar = { ArrowLeft: end - 1, ArrowRight: end + 1, Home: 0, End: barCount }[event.key];
     if (event.key === "Escape" && period) onChoose(undefined);
     else if (bar !== undefined && !event.altKey) choose(clamp(bar), event.shiftKey);
@@ -75,7 +75,7 @@ export function EventHistogram({ groups, oldest, period, onChoose }: BarsProps) 
         tabIndex={0}
         aria-label={t.period}
         aria-valuemax={barCount - 1}
-        aria-valuenow={hand.current.end}
+        aria-valuenow={selection.current.end}
         aria-valuetext={period ? periodText(period) : t.all}
         onPointerDown={onPointer}
         onPointerMove={onPointer}

@@ -1,7 +1,7 @@
 /**
  * Turns changes into event groups. One entry of the log may change many records: a node goes with
  * its services, a failed check ends a session and frees its locks. Such changes become the
- * consequences of their cause, or a silent part of it.
+ * consequences of their cause, or are merged into it without being shown.
  */
 import { awaitsFirstResult, checkState } from "../../../../core/catalog/health/health.ts";
 import { type Check, groupBy, nodeScopedKey, serfCheckId } from "../catalog/model.ts";
@@ -44,7 +44,7 @@ interface EventDescription {
   readonly verb: Verb;
   readonly node?: string;
   /** The health before and after. */
-  readonly turn?: readonly [Health, Health];
+  readonly transition?: readonly [Health, Health];
   readonly detail?: string;
   readonly term?: number | undefined;
   /** The milliseconds for which a check had not passed. */
@@ -55,14 +55,14 @@ export interface EventGroup extends EventDescription {
   readonly id: string;
   readonly at: number;
   readonly consequences: EventGroup[];
-  /** All changes that it tells of, with those of its consequences. */
+  /** The changes that this group represents, including those of its consequences. */
   readonly changes: Change[];
 }
 
 /** For each check that does not pass: since when, and whether it began without a result. */
 type Failing = Map<string, { readonly since: number; readonly isNew: boolean }>;
 
-/** A cause is told before anything that it can cause. */
+/** The order in which the changes of one log entry are processed: causes before their effects. */
 const causesFirst = ["node", "service", "check", "session", "key"];
 
 /** Takes changes oldest first, and returns event groups newest first. */
@@ -88,10 +88,10 @@ export function eventGroupsOf(changes: readonly Change[]): EventGroup[] {
       if (
         cause &&
         (cause.verb === "left" || cause.verb === "removed") &&
-        group.turn?.[0] === "crit" &&
+        group.transition?.[0] === "crit" &&
         group.subject === cause.subject
       )
-        Object.assign(cause, { verb: "removedFailing", turn: group.turn });
+        Object.assign(cause, { verb: "removedFailing", transition: group.transition });
       cause?.changes.push(change);
       if (change.Kind === "service" || change.Kind === "key") cause?.consequences.push(group);
     }
@@ -99,22 +99,25 @@ export function eventGroupsOf(changes: readonly Change[]): EventGroup[] {
   return groups.reverse();
 }
 
-/** A change follows from an earlier one of its entry that `gives` something which it `needs`. */
+/**
+ * A change is caused by an earlier change in the same log entry that `gives` a key which it
+ * `needs`.
+ */
 function linksOf({ Kind, Before, After }: Change): { needs?: string[]; gives?: string } {
-  const fate = Before === null ? "new" : After === null ? "gone" : "changed";
+  const changeType = Before === null ? "new" : After === null ? "gone" : "changed";
   switch (Kind) {
     case "node":
-      return { gives: `${fate} ${nodeScopedKey((After ?? Before)!.Node, "")}` };
+      return { gives: `${changeType} ${nodeScopedKey((After ?? Before)!.Node, "")}` };
     case "service": {
       const { Node, ID } = (After ?? Before)!;
-      return { needs: After ? [] : [`gone ${nodeScopedKey(Node, "")}`], gives: `${fate} ${nodeScopedKey(Node, ID)}` };
+      return { needs: After ? [] : [`gone ${nodeScopedKey(Node, "")}`], gives: `${changeType} ${nodeScopedKey(Node, ID)}` };
     }
     case "check": {
       const { Node, ServiceID } = (After ?? Before)!;
-      const isNews = After !== null && After.Status !== (Before?.Status ?? "passing") && !awaitsFirstResult(After);
+      const isStatusChange = After !== null && After.Status !== (Before?.Status ?? "passing") && !awaitsFirstResult(After);
       const endsSessions = After === null || After.Status === "critical";
       return {
-        needs: isNews ? [] : [`${fate} ${nodeScopedKey(Node, ServiceID)}`],
+        needs: isStatusChange ? [] : [`${changeType} ${nodeScopedKey(Node, ServiceID)}`],
         ...(endsSessions && { gives: `failed ${Node}` }),
       };
     }
@@ -141,7 +144,7 @@ function describeChange({ Kind, Before, After, Time }: Change, failingSince: Fai
       return { topic: "health", subject: "service", name: Service, node: Node, verb: either("registered", "removed") };
     }
     case "check":
-      return tellCheck({ Before, After }, Date.parse(Time), failingSince);
+      return describeCheckChange({ Before, After }, Date.parse(Time), failingSince);
     case "session": {
       const { ID, Name, Node } = (After ?? Before)!;
       return { topic: "keys", subject: "session", name: Name || ID, node: Node, verb: either("began", "ended") };
@@ -161,7 +164,7 @@ function describeChange({ Kind, Before, After, Time }: Change, failingSince: Fai
   }
 }
 
-function tellCheck(
+function describeCheckChange(
   { Before, After }: Record<"Before" | "After", Check | null>,
   at: number,
   failingSince: Failing,
@@ -177,19 +180,20 @@ function tellCheck(
   if (to === null || to === "ok") failingSince.delete(key);
   else failingSince.set(key, { since: from === "starting" ? at : (since ?? at), isNew: to === "starting" });
 
-  if (to === "maint") return { ...about, verb: "rests", turn: ["ok", to], detail: Notes && `“${Notes}”` };
-  if (from === "maint") return { ...about, verb: "resumes", turn: [from, "ok"], lasted };
+  if (to === "maint") return { ...about, verb: "rests", transition: ["ok", to], detail: Notes && `“${Notes}”` };
+  if (from === "maint") return { ...about, verb: "resumes", transition: [from, "ok"], lasted };
   if (to === "starting") return { ...about, verb: "checkAdded", detail: Name };
-  if (from === "starting" && to === "ok") return { ...about, verb: "started", turn: [from, to], lasted, detail: `(${Name})` };
-  if (to === null && from === "crit") return { ...about, verb: "checkRemoved", turn: [from, "lost"], detail: Name };
+  if (from === "starting" && to === "ok")
+    return { ...about, verb: "started", transition: [from, to], lasted, detail: `(${Name})` };
+  if (to === null && from === "crit") return { ...about, verb: "checkRemoved", transition: [from, "lost"], detail: Name };
   if (to === null || (from === null && to === "ok")) return { ...about, verb: to ? "checkAdded" : "checkRemoved", detail: Name };
-  const turn = [from ?? "lost", to] as const;
+  const transition = [from ?? "lost", to] as const;
   if (CheckID === serfCheckId)
-    return { ...about, topic: "members", turn, ...(to === "ok" ? { verb: "back", lasted } : { verb: "silent" }) };
-  if (to === "ok") return { ...about, verb: "recovered", turn, lasted, detail: `(${Name})` };
-  return { ...about, verb: to === "warn" ? "warn" : "crit", turn, detail: gistOf(Output) || Name };
+    return { ...about, topic: "members", transition, ...(to === "ok" ? { verb: "back", lasted } : { verb: "silent" }) };
+  if (to === "ok") return { ...about, verb: "recovered", transition, lasted, detail: `(${Name})` };
+  return { ...about, verb: to === "warn" ? "warn" : "crit", transition, detail: summarizeOutput(Output) || Name };
 }
 
 /** The status of an HTTP check's answer, or else the first line. */
-const gistOf = (output: string): string =>
+const summarizeOutput = (output: string): string =>
   /^HTTP \w+ \S+: (\d{3} .*?) Output:/.exec(output)?.[1] ?? output.trim().split("\n", 1)[0]!;

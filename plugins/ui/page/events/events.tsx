@@ -40,8 +40,11 @@ function Events({ catalog }: { catalog: Catalog }) {
     run: () => setPaused(paused ? undefined : latest),
   };
   const run = () => {
-    const told = new Set(shown.flatMap((group) => group.changes));
-    download(`${datacenter.value}-events.json`, JSON.stringify(changes?.filter((change) => told.has(change)) ?? [], null, 2));
+    const shownChanges = new Set(shown.flatMap((group) => group.changes));
+    download(
+      `${datacenter.value}-events.json`,
+      JSON.stringify(changes?.filter((change) => shownChanges.has(change)) ?? [], null, 2),
+    );
   };
   const save = { label: t.export, icon: "export", run };
   useCommands([pause, save]);
@@ -108,16 +111,17 @@ function choosePeriod(period: Period | undefined): void {
 /** The exact name of a service also finds the failures of the nodes that it runs on. */
 function matcher(about: string, topic: string, { services }: Catalog): (group: EventGroup) => boolean {
   const words = about.toLowerCase().match(/\S+/g) ?? [];
-  const carriers = new Set(services.find(({ name }) => sameName(name, about))?.instances.map(({ node }) => node.name));
+  const serviceNodes = new Set(services.find(({ name }) => sameName(name, about))?.instances.map(({ node }) => node.name));
   const mentions = ({ name, node = "", detail = "", consequences }: EventGroup, word: string): boolean =>
     `${name} ${node} ${detail}`.toLowerCase().includes(word) || consequences.some((one) => mentions(one, word));
   const isOnTopic = (group: EventGroup): boolean =>
-    group.topic === topic || (topic === "health" && group.turn !== undefined) || group.consequences.some(isOnTopic);
-  const isCarrier = ({ subject, turn, name }: EventGroup) => subject === "node" && turn !== undefined && carriers.has(name);
+    group.topic === topic || (topic === "health" && group.transition !== undefined) || group.consequences.some(isOnTopic);
+  const isServiceNodeTransition = ({ subject, transition, name }: EventGroup) =>
+    subject === "node" && transition !== undefined && serviceNodes.has(name);
   // A restore may have changed anything, so every filter shows it.
   return (group) =>
     group.topic === "restore" ||
-    ((topic === "" || isOnTopic(group)) && (isCarrier(group) || words.every((word) => mentions(group, word))));
+    ((topic === "" || isOnTopic(group)) && (isServiceNodeTransition(group) || words.every((word) => mentions(group, word))));
 }
 
 function Nothing({ about, isFiltered }: { about: string; isFiltered: boolean }) {

@@ -1,5 +1,5 @@
 /**
- * The list of event groups. Its rows differ in height, so it is leafed through and not scrolled.
+ * The list of event groups. Its rows differ in height, so it is paginated instead of virtualized.
  */
 import { Fragment } from "preact";
 import { useRef, useState } from "preact/hooks";
@@ -20,7 +20,8 @@ export function Feed({ groups, all, catalog }: { groups: readonly EventGroup[]; 
   const list = useRef<HTMLUListElement>(null);
   const [{ first }, setPosition] = useState({ first: 0 });
   const [newestAtFirst] = useState(groups[0]?.at ?? 0);
-  // New event groups wait while they would push a row away from under a hand or an eye.
+  // New groups are held back while the list is hovered, focused or past its first page, so that
+  // rows do not shift.
   const held = useRef(groups);
   if (first === 0 && !isHoveredOrFocused(list.current)) held.current = groups;
   const rows = held.current.slice(first, first + rowsMax);
@@ -28,14 +29,14 @@ export function Feed({ groups, all, catalog }: { groups: readonly EventGroup[]; 
   const top = groups.findIndex(({ id }) => id === held.current[0]?.id);
   const waiting = top < 0 ? groups.length : top;
 
-  const leafTo = (first: number) => {
+  const showPageAt = (first: number) => {
     if (first >= count) return;
     if (first <= 0) held.current = groups;
     setPosition({ first: Math.max(0, first) });
     scrollTo(0, 0);
   };
-  const newer = () => leafTo(first - rowsMax);
-  const older = () => leafTo(first + rowsMax);
+  const newer = () => showPageAt(first - rowsMax);
+  const older = () => showPageAt(first + rowsMax);
   const move = (step: number) => () => {
     const lines = [...(list.current?.querySelectorAll("li:has(a)") ?? [])];
     lines[lines.findIndex((line) => line.matches(":focus-within")) + step]?.querySelector("a")?.focus();
@@ -51,7 +52,7 @@ export function Feed({ groups, all, catalog }: { groups: readonly EventGroup[]; 
   return (
     <div class="list" onPointerLeave={() => setPosition({ first })}>
       {waiting > 0 && (
-        <Button class="tiny moved" onClick={() => leafTo(0)}>
+        <Button class="tiny moved" onClick={() => showPageAt(0)}>
           {t.fresh(waiting)}
         </Button>
       )}

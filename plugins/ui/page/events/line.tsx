@@ -25,17 +25,17 @@ interface LineProps {
 }
 
 export function EventGroupRow({ group, isNew, end, loss }: LineProps) {
-  const { at, turn, topic, subject, node, term } = group;
+  const { at, transition, topic, subject, node, term } = group;
   const detail = subject === "snapshot" ? t.restoreEffect : term === undefined ? group.detail : t.term(term);
   return (
     <li class={isNew ? "new" : ""}>
       <Time at={at}>{timeText(at, "seconds")}</Time>
       <span class="turn">
-        {turn ? (
+        {transition ? (
           <>
-            <HealthIcon health={turn[0]} spoken />
+            <HealthIcon health={transition[0]} spoken />
             <Icon name="arrow" />
-            <HealthIcon health={turn[1]} spoken />
+            <HealthIcon health={transition[1]} spoken />
           </>
         ) : (
           <Icon class="i big" name={topic === "leader" ? "crown" : iconOf[subject]} />
@@ -89,15 +89,15 @@ function Name({ subject, name }: Pick<EventGroup, "subject" | "name">) {
 }
 
 function Consequences({ group, loss }: LineProps) {
-  const carried = (loss?.catalog.services ?? [])
+  const affected = (loss?.catalog.services ?? [])
     .filter(({ instances }) => instances.some(({ node }) => node === loss?.node))
     .map((service) => ({ name: service.name, left: healthyCountOf(service) }))
     .sort((a, b) => a.left - b.left);
-  const count = carried.length + group.consequences.length;
+  const count = affected.length + group.consequences.length;
   if (count === 0 && !loss) return null;
-  const services = carried.slice(0, consequencesMax);
+  const services = affected.slice(0, consequencesMax);
   const others = group.consequences.slice(0, consequencesMax);
-  const untold = count - services.length - others.length;
+  const omitted = count - services.length - others.length;
   return (
     <div class="small dim therefore">
       {services.map(({ name, left }) => (
@@ -112,7 +112,7 @@ function Consequences({ group, loss }: LineProps) {
           <Name {...one} /> {t.verbs[one.verb]}
         </p>
       ))}
-      {untold > 0 && <p>{t.more(untold)}</p>}
+      {omitted > 0 && <p>{t.more(omitted)}</p>}
       {loss && <p>{t.reaped(hoursAndMinutesText(reconnectTimeout()))}</p>}
     </div>
   );

@@ -15,7 +15,7 @@ export function Check() {
   const [form, setForm] = useState({ source: SourceName, destination: DestinationName });
   const source = form.source.trim();
   const destination = form.destination.trim();
-  // An answer must not stand under another question.
+  // Hide the result once the form differs from the submitted names.
   const isSubmitted = source !== "" && destination !== "" && source === SourceName && destination === DestinationName;
   const error = validateNames([source, destination]);
   return (

@@ -78,7 +78,7 @@ function Form({ named, saved }: { named: SourceAndDestination | undefined; saved
   const pair = { SourceName, DestinationName };
   const shown = { ...base, ...draft?.changes };
   const edit = (more: EditableIntentionFields) => setDraft({ base, changes: { ...draft?.changes, ...more } });
-  const isOvertaken = (base && intentionFingerprint(base)) !== (saved && intentionFingerprint(saved));
+  const hasConflict = (base && intentionFingerprint(base)) !== (saved && intentionFingerprint(saved));
   const validate = () => {
     if (!pair.SourceName || !pair.DestinationName) return t.needsNames;
     return base ? (draft ? undefined : t.unchanged) : shown.Action ? undefined : t.needsAction;
@@ -113,7 +113,7 @@ function Form({ named, saved }: { named: SourceAndDestination | undefined; saved
           {base && <Layer7 intention={base} />}
           <Field label={t.description} value={shown.Description} onInput={(Description) => edit({ Description })} />
         </fieldset>
-        {isOvertaken && (
+        {hasConflict && (
           <div class="banner row wrap" role="alert">
             <span class="grow">{t.overtaken}</span>
             <Button class="tiny" onClick={() => setDraft(undefined)}>
@@ -210,7 +210,7 @@ function Afterwards({ intention }: { intention: Intention }) {
   const matched = useMatch("destination", peerOf(intention) ? undefined : DestinationName).data;
   const successors = fallbackIntentionsOf(intention, matched ?? []);
   const isCovered = successors.some((one) => one.SourceName === "*" || one.SourceName === SourceName);
-  // While the intention * → * exists, no request tells the default policy.
+  // While the intention * → * exists, no request reveals the default policy.
   const fallback = useCheck(matched && !isCovered && !isSamePair(intention, wildcardPair) ? wildcardPair : undefined).data;
   return (
     <>

@@ -21,13 +21,13 @@ async function readMatch(response: Response): Promise<Intention[]> {
 
 /** A match and a check read "a/b" as the service b of the namespace a. */
 export const isQueryableName = (name: string | undefined): boolean => !name?.includes("/");
-const unaskable = (): LiveResult<never> => ({ error: apiError(400, t.hasSlash) });
+const invalidNameResult = (): LiveResult<never> => ({ error: apiError(400, t.hasSlash) });
 
 /** Unlike the list, a match hides no intention from a token: it is complete, or it is denied. */
 export function useMatch(by: "source" | "destination", name: string | undefined): LiveResult<Intention[]> {
   const path = name !== undefined && isQueryableName(name) ? "connect/intentions/match" : undefined;
   const live = useLive(path, { query: { by, name }, read: readMatch });
-  return isQueryableName(name) ? live : unaskable();
+  return isQueryableName(name) ? live : invalidNameResult();
 }
 
 /** The agent's own answer. For a pair to which no intention applies, it is the default policy. */
@@ -39,7 +39,7 @@ export function useCheck(pair: SourceAndDestination | undefined): LiveResult<Act
     every: checkInterval,
     read: readCheck,
   });
-  return canQuery ? live : unaskable();
+  return canQuery ? live : invalidNameResult();
 }
 
 const checkInterval = 2000;

@@ -83,7 +83,7 @@ interface SideProps {
   readonly centre: string;
   /** True if the token may not read all proxies. */
   readonly isPartial: boolean;
-  /** The end of the calls at which the centre is. */
+  /** Whether the central service is the source or the destination of these calls. */
   readonly by: "source" | "destination";
   readonly neighbours: readonly UpstreamOrDownstream[];
   readonly services: ReadonlyMap<string, Service>;

@@ -1,4 +1,4 @@
-/** Edits in progress. They outlive a look at another key or page, but not the tab or a sign-out. */
+/** Edits in progress. They survive navigation, but not closing the tab or signing out. */
 import { signal } from "@preact/signals";
 import { datacenter } from "../base/router.ts";
 import { onSignOut } from "../base/settings.ts";

@@ -14,7 +14,7 @@ interface SourceProps {
 
 /** As in the style sheet. */
 const lineHeight = 21;
-/** Of a longer value, only the lines around the screen exist. */
+/** For a longer value, only the lines near the viewport are rendered. */
 const readLinesMax = 1000;
 /** Of a longer value, a comparison shows only the lines around the differences. */
 const comparedLinesMax = 40;
@@ -38,7 +38,7 @@ function Lines({
 const range = (start: number, end: number): number[] => Array.from({ length: end - start }, (_, at) => start + at);
 const useLines = (text: string): readonly string[] => useMemo(() => text.split(/\r?\n/), [text]);
 
-export function CodeBlock({ label, text, ...look }: SourceProps) {
+export function CodeBlock({ label, text, ...highlighting }: SourceProps) {
   const lines = useLines(text);
   const step = readLinesMax / 4;
   const [steps, setSteps] = useState(0);
@@ -51,14 +51,14 @@ export function CodeBlock({ label, text, ...look }: SourceProps) {
       onScroll={({ currentTarget }) => setSteps(Math.floor(currentTarget.scrollTop / lineHeight / step))}
     >
       <code style={{ height: `${lines.length * lineHeight}px`, paddingTop: `${first * lineHeight}px` }}>
-        <Lines lines={lines} numbers={range(first, Math.min(lines.length, first + readLinesMax))} {...look} />
+        <Lines lines={lines} numbers={range(first, Math.min(lines.length, first + readLinesMax))} {...highlighting} />
       </code>
     </section>
   );
 }
 
 /** A transparent text area over the coloured lines, so that undo and input methods are native. */
-export function CodeEditor({ label, text, onInput, ...look }: SourceProps & { onInput: (text: string) => void }) {
+export function CodeEditor({ label, text, onInput, ...highlighting }: SourceProps & { onInput: (text: string) => void }) {
   const lines = useMemo(() => text.split(lineEnds), [text]);
   const input = useRef<HTMLTextAreaElement>(null);
   const [{ left, top }, setScroll] = useState({ left: 0, top: 0 });
@@ -74,7 +74,7 @@ export function CodeEditor({ label, text, onInput, ...look }: SourceProps & { on
         <Lines
           lines={lines}
           numbers={range(first, Math.min(lines.length, first + Math.ceil(innerHeight / lineHeight)))}
-          {...look}
+          {...highlighting}
         />
       </code>
       <textarea
@@ -92,9 +92,9 @@ export function CodeEditor({ label, text, onInput, ...look }: SourceProps & { on
 }
 
 /** One half of a comparison. `children` stand beside its heading. */
-export function DiffPane({ label, text, children, ...look }: SourceProps & { children?: ComponentChildren }) {
+export function DiffPane({ label, text, children, ...highlighting }: SourceProps & { children?: ComponentChildren }) {
   const lines = useLines(text);
-  const isShown = (at: number) => lines.length <= comparedLinesMax || context.some((step) => look.marks?.has(at + step));
+  const isShown = (at: number) => lines.length <= comparedLinesMax || context.some((step) => highlighting.marks?.has(at + step));
   const numbers = range(0, lines.length).filter(isShown);
   return (
     <div>
@@ -104,7 +104,7 @@ export function DiffPane({ label, text, children, ...look }: SourceProps & { chi
       </div>
       <figure class="src" aria-label={label} tabIndex={0}>
         <code>
-          <Lines lines={lines} numbers={numbers.slice(0, readLinesMax)} {...look} />
+          <Lines lines={lines} numbers={numbers.slice(0, readLinesMax)} {...highlighting} />
         </code>
         {numbers.length > readLinesMax && <p class="pad">…</p>}
       </figure>

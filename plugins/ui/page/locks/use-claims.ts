@@ -14,19 +14,19 @@ interface KeyChange {
 
 const changesQuery = { kind: "key", values: "false", last: 2000 };
 const changesInterval = 10_000;
-/** Consul names the held keys only by sending all keys. The page reads 500 KB of them a second. */
+/** Consul cannot list only the locked keys, so the page reads all, at up to 500 KB per second. */
 const bytesPerMillisecond = 500;
 
 async function read(response: Response) {
   const json = await readBounded(response);
-  return { rest: json.size / bytesPerMillisecond, entries: await callWorker("pickLocks", json) };
+  return { delay: json.size / bytesPerMillisecond, entries: await callWorker("pickLocks", json) };
 }
 
 /** The claims of all sessions, or of those on one node. They are undefined while they load. */
 export function useClaims(node?: string) {
   const sessions = useLive<readonly Session[]>(node === undefined ? "session/list" : `session/node/${encodeURIComponent(node)}`);
   const any = Boolean(sessions.data?.length);
-  const keys = useLive(any ? "kv/" : undefined, { query: { recurse: true }, read, restAfter: ({ rest }) => rest });
+  const keys = useLive(any ? "kv/" : undefined, { query: { recurse: true }, read, delayAfter: ({ delay }) => delay });
   const changes = useLive<readonly KeyChange[]>(any && apiExtensionSupport.value.changes ? "changes" : undefined, {
     query: changesQuery,
     every: changesInterval,

@@ -80,9 +80,9 @@ function Row({ lane, past, axis }: { lane: Lane; past: RecentHistory; axis: Time
     spans.some(({ check, to }) => check.CheckID === serfCheckId && to >= outcome.to);
   // A service that is still there has lost an instance, and was not removed itself.
   const outcomeKind = outcome?.kind === "removed" && subject?.kind === "service" ? "shrunk" : outcome?.kind;
-  const told = outcome && t.outcomes[outcomeKind!](lasted!, hasFailed ? common.lost : healthLabels[outcome.health]);
+  const outcomeText = outcome && t.outcomes[outcomeKind!](lasted!, hasFailed ? common.lost : healthLabels[outcome.health]);
   const note = health === "maint" && displayName(spans.find((span) => span.health === health)?.check.Notes ?? "");
-  const history = outcome && (outcome.failures > 1 ? t.repeated(outcome.failures) : "") + told;
+  const history = outcome && (outcome.failures > 1 ? t.repeated(outcome.failures) : "") + outcomeText;
   const caption = isOutOfDate ? common.outOfDateNote : note || history;
   return (
     <>

@@ -154,7 +154,7 @@ function sentencesOf(
     .filter((span) => span.health === "crit")
     .reduce((last, { to }) => Math.max(last, to), Math.max(past.start, past.knownFrom));
   const calm = Date.now() - (failedAt ?? Infinity);
-  const isTold = headline === clusterHeadline(cluster) || (problems.length > 0 && !needsAttention(cluster));
+  const omitsClusterHeadline = headline === clusterHeadline(cluster) || (problems.length > 0 && !needsAttention(cluster));
   const outOfDateCount = instances.filter(({ health, node }) => health === "ok" && warnings.outOfDate.has(node.name)).length;
   const few = degraded.length + empty.length <= sentencesMax;
   return [
@@ -165,7 +165,7 @@ function sentencesOf(
       (empty.length > 0 ? t.sentence(t.services(degraded.length, displayName(degraded[0]!.name), "degraded")) : t.stillServe),
     outOfDateCount > 0 && t.mayHaveFailed(outOfDateCount),
     outOfDateCount === 0 && calm >= minute && t.calmFor(durationText(calm)),
-    !isTold && t.sentence(clusterHeadline(cluster)),
+    !omitsClusterHeadline && t.sentence(clusterHeadline(cluster)),
   ].filter((sentence) => sentence !== false);
 }
 
@@ -204,7 +204,7 @@ function Tiles({ services }: { services: readonly Service[] }) {
   const grid = useRef<HTMLDivElement>(null);
   const shownHealth = useShownHealth();
   const wanted = services.length > tilesMax ? services.filter((one) => shownHealth(one) !== "ok").slice(0, tilesMax) : services;
-  const { rows, sortAnew } = useStableOrder(
+  const { rows, sortAgain } = useStableOrder(
     wanted,
     ({ name }) => name,
     () => isHoveredOrFocused(grid.current),
@@ -225,7 +225,7 @@ function Tiles({ services }: { services: readonly Service[] }) {
   );
   return (
     <Card title={t.everyService} beside={legend}>
-      <div class="tiles" ref={grid} onPointerLeave={sortAnew}>
+      <div class="tiles" ref={grid} onPointerLeave={sortAgain}>
         {rows.map((service) => (
           <a key={service.name} class={`tile ${shownHealth(service)}`} href={hrefOf(service)}>
             <span class="clamped" title={displayName(service.name)}>

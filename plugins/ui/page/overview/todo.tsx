@@ -28,7 +28,7 @@ interface TodoProps {
 
 export function ProblemList({ problems, servers }: TodoProps) {
   const list = useRef<HTMLUListElement>(null);
-  const { rows, sortAnew } = useStableOrder(
+  const { rows, sortAgain } = useStableOrder(
     problems,
     ({ key }) => key,
     () => isHoveredOrFocused(list.current),
@@ -36,7 +36,7 @@ export function ProblemList({ problems, servers }: TodoProps) {
   useRowNavigation(".todo .who a");
   return (
     <section class="card" aria-label={t.attention}>
-      <ul class="todo" ref={list} onPointerLeave={sortAnew}>
+      <ul class="todo" ref={list} onPointerLeave={sortAgain}>
         {servers && <ServersItem {...servers} />}
         {rows.slice(0, problemsMax).map((problem) => (
           <Item key={problem.key} problem={problem} />
@@ -89,7 +89,7 @@ function extentOf({ subject, health, instances, carried = [] }: Problem): string
   return names.length === 0 ? "" : t.carries(common.list(names, carried.length - carriedMax));
 }
 
-/** The subject whose state dates a problem, or the checks that do. */
+/** The subject or the checks whose state gives the start time of a problem. */
 export const startTimeSourceOf = ({ subject, health, causes }: Problem) => (health === "down" ? subject : causes);
 
 function outputOf({ causes: [check] }: Problem): string {

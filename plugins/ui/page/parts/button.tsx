@@ -26,7 +26,7 @@ interface ButtonProps {
   readonly children?: ComponentChildren;
 }
 
-export function Button({ class: look = "", icon, label, writes, off, busy, submits, onClick, children }: ButtonProps) {
+export function Button({ class: className = "", icon, label, writes, off, busy, submits, onClick, children }: ButtonProps) {
   const [busyWidth, setBusyWidth] = useState(0);
   if (writes && settings.readOnly.value) return null;
   const reason = writes && agentLost.value ? t.agentSilent : off;
@@ -40,7 +40,7 @@ export function Button({ class: look = "", icon, label, writes, off, busy, submi
   return (
     <button
       type={submits ? "submit" : "button"}
-      class={`btn ${look}`}
+      class={`btn ${className}`}
       style={busyWidth > 0 ? { minWidth: `${busyWidth}px` } : {}}
       aria-label={label}
       aria-busy={busyWidth > 0}

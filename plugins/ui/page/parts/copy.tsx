@@ -9,7 +9,7 @@ const checkTime = 2000;
 
 async function toClipboard(text: string): Promise<void> {
   if (isSecureContext) return navigator.clipboard.writeText(text);
-  // Most agents speak plain HTTP, where browsers offer only the old way.
+  // Most agents speak plain HTTP, where browsers offer only `execCommand`.
   const fill = (event: ClipboardEvent) => {
     event.clipboardData?.setData("text/plain", text);
     event.preventDefault();
@@ -28,7 +28,7 @@ export async function copyText(text: string): Promise<void> {
   notify({ text: t.copied });
 }
 
-/** A line that copies itself. A `long` one wraps. */
+/** A line that is copied when it is clicked. A `long` one wraps. */
 export function CopyableLine({ text: given, long }: { text: string; long?: boolean }) {
   const text = withLocalCommand(given);
   const [copied, setCopied] = useState(false);

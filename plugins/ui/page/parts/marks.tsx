@@ -20,15 +20,18 @@ export const healthLabels = defineMessages<Record<Health, string>>(
 );
 
 /** `name` is the ID of a symbol in style/sprite.svg. */
-export function Icon({ name, class: look = "i" }: { name: string; class?: string }) {
+export function Icon({ name, class: className = "i" }: { name: string; class?: string }) {
   return (
-    <svg class={look} aria-hidden="true">
+    <svg class={className} aria-hidden="true">
       <use href={`#${name}`} />
     </svg>
   );
 }
 
-/** The shape of a state of health. Set `spoken` where its word does not stand beside it. */
+/**
+ * The icon of a health state. Set `spoken` to expose it to screen readers if no label is next to
+ * it.
+ */
 export function HealthIcon({ health, spoken }: { health: Health; spoken?: boolean }) {
   return (
     <svg class={`h ${health}`} role="img" aria-label={healthLabels[health]} aria-hidden={!spoken}>

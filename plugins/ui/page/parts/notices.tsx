@@ -12,7 +12,7 @@ import { t } from "./messages.ts";
 interface Notice {
   readonly text: string;
   readonly health?: Health;
-  /** A machine's own words, folded away. */
+  /** The raw error message or output, in a collapsible section. */
   readonly details?: string;
   readonly undo?: (() => Promise<unknown>) | undefined;
 }
@@ -98,10 +98,10 @@ export function Notices() {
   return <Cards class="notices" shown={shown} />;
 }
 
-function Cards({ class: look, shown }: { class: string; shown: readonly Shown[] }) {
+function Cards({ class: className, shown }: { class: string; shown: readonly Shown[] }) {
   const undo = (notice: Notice) => runAndNotifyOnError({ writes: true, run: () => notice.undo?.().then(() => dismiss(notice)) });
   return (
-    <div class={look} role="status">
+    <div class={className} role="status">
       {shown.map((notice) => (
         <div key={notice} class="card pad row">
           <HealthIcon health={notice.health ?? "ok"} />

@@ -36,7 +36,7 @@ export function NoMatch({ title }: { title: string }) {
   );
 }
 
-/** Grey lines. They come late, so that a quick answer does not flicker. */
+/** A skeleton. It appears after a delay, so that a quick response causes no flicker. */
 export function Loading() {
   const [isVisible, setVisible] = useState(false);
   useEffect(() => {

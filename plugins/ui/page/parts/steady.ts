@@ -2,8 +2,9 @@ import { useMemo, useRef, useState } from "preact/hooks";
 import { useKeys } from "../base/keyboard.ts";
 
 /**
- * Keeps the order of rows while `isHeld()`, so that none moves away under a hand. New rows go to
- * the end. `moved` counts the rows that are out of order. A new `view` always sorts again.
+ * Keeps the order of rows while `isHeld()`, so that none moves away from the pointer or the focus.
+ * New rows go to the end. `moved` counts the rows that are out of order. A new `view` always sorts
+ * again.
  */
 export function useStableOrder<Row>(sorted: readonly Row[], keyOf: (row: Row) => string, isHeld: () => boolean, view = "") {
   const [sortings, setSortings] = useState(0);
@@ -19,7 +20,7 @@ export function useStableOrder<Row>(sorted: readonly Row[], keyOf: (row: Row) =>
     return { rows: ranked.map(({ row }) => row), moved };
   }, [sorted, epoch]);
   last.current = { epoch, rows: steady.rows };
-  return { ...steady, sortAnew: () => setSortings(sortings + 1) };
+  return { ...steady, sortAgain: () => setSortings(sortings + 1) };
 }
 
 export const isHoveredOrFocused = (list: Element | null): boolean => list?.matches(":hover, :focus-within") === true;

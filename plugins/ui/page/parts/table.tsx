@@ -1,4 +1,7 @@
-/** A table of any length. It scrolls with the page, and only the rows near the screen exist. */
+/**
+ * A table of any length. It scrolls with the page, and only the rows near the viewport are
+ * rendered.
+ */
 import type { Signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
@@ -38,16 +41,16 @@ export function Table<Row>(props: TableProps<Row>) {
   const body = useRef<HTMLTableSectionElement>(null);
   const isHeld = () => Boolean(selection?.value.size || isHoveredOrFocused(body.current));
   const view = String(route.value.query);
-  const { rows, moved, sortAnew } = useStableOrder(props.rows, keyOf, isHeld, view);
+  const { rows, moved, sortAgain } = useStableOrder(props.rows, keyOf, isHeld, view);
   const { first, end } = useDrawnRange(body, rows.length);
   const drawn = rows.slice(first, end);
   const slots = useSlots(body, drawn.map(keyOf), view, first);
   const [here, setHere] = useCursor({ ...props, rows }, body);
   const gap = (count: number) => count > 0 && <tr class="gap" style={{ height: `${count * rowHeight()}px` }} />;
   return (
-    <div class="list" onPointerLeave={() => moved > 0 && !isHeld() && sortAnew()}>
+    <div class="list" onPointerLeave={() => moved > 0 && !isHeld() && sortAgain()}>
       {moved > 0 && (
-        <button type="button" class="btn tiny moved" onClick={sortAnew}>
+        <button type="button" class="btn tiny moved" onClick={sortAgain}>
           {t.moved(moved)}
         </button>
       )}
@@ -82,11 +85,11 @@ export function Table<Row>(props: TableProps<Row>) {
   );
 }
 
-function Head({ label, class: look, span, sort, unseen }: Column) {
+function Head({ label, class: className, span, sort, unseen }: Column) {
   const chosen = route.value.query.get("sort");
   const direction = chosen === sort ? "ascending" : chosen === `-${sort}` ? "descending" : undefined;
   return (
-    <th class={look} colSpan={span ?? 1} aria-sort={direction}>
+    <th class={className} colSpan={span ?? 1} aria-sort={direction}>
       {sort ? (
         <button type="button" onClick={() => setQuery({ sort: chosen === sort ? `-${sort}` : sort })}>
           {label}
@@ -179,9 +182,10 @@ function useDrawnRange(body: Body, count: number): { first: number; end: number 
 const rowsOnScreen = (): number => Math.ceil(innerHeight / rowHeight());
 
 /**
- * Numbers the elements of the rows with these keys, which begin at the row `first`. A row keeps its
- * element. A new `view` or a leap fills the old elements, which is much faster than making new
- * ones, unless one has the focus: that must never pass to another row.
+ * Assigns a DOM element number to each of these rows, which begin at the row `first`. A row keeps
+ * its element. After a new `view` or a long jump, the old elements are reused, which is much faster
+ * than creating new ones. That is skipped if one has the focus, which must never move to another
+ * row.
  */
 function useSlots(body: Body, keys: readonly string[], view: string, first: number): ReadonlyMap<string, number> {
   const last = useRef({ view, first, made: 0, slots: new Map<string, number>() }).current;

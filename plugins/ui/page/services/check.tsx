@@ -20,7 +20,10 @@ interface Runs {
   };
 }
 
-/** `polls` allows polling the owner. A passing check is one line, unless `whole` is set. */
+/**
+ * `polls` allows polling the agent that runs the check. A passing check is one line, unless `whole`
+ * is set.
+ */
 export function CheckCard(props: { check: Check; instance: Instance; polls: boolean; whole: boolean }) {
   const { check, instance, polls, whole } = props;
   const { node } = instance;

@@ -34,14 +34,14 @@ export const Instances = (props: InstancesProps) =>
 
 function Few({ service, chosen, past }: InstancesProps) {
   const card = useRef<HTMLElement>(null);
-  const { rows, sortAnew } = useStableOrder(
+  const { rows, sortAgain } = useStableOrder(
     service.instances,
     ({ key }) => key,
     () => isHoveredOrFocused(card.current),
   );
   useRowNavigation(".inst .top a");
   return (
-    <section class="card" ref={card} onPointerLeave={sortAnew}>
+    <section class="card" ref={card} onPointerLeave={sortAgain}>
       {rows.map((instance, at) => (
         <Row key={instance.key} instance={instance} chosen={instance.key === chosen} polls={at < polledMax} past={past} />
       ))}

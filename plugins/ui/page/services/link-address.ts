@@ -1,6 +1,7 @@
 /**
  * Fills the placeholders of a link on services, and encodes spaces and the like. Undefined unless
- * the result is a web address. Settings asks the same function, so a link that it accepts shows.
+ * the result is a web address. The page Settings validates with this function, so every link that
+ * it accepts is shown.
  */
 export function expandLinkTemplate(
   template: string,

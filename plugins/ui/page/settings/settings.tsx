@@ -37,7 +37,7 @@ export function Page() {
           </div>
         </Setting>
         <Setting title={t.look}>
-          <Look />
+          <ThemePicker />
         </Setting>
         <Setting title={t.token} hint={isTokenSaved.value ? t.savedTokenHint : t.tokenHint}>
           <Token />
@@ -89,7 +89,7 @@ function Switch({ state, effect, ...heading }: { title: string; hint?: string; e
   );
 }
 
-function Look() {
+function ThemePicker() {
   return (
     <div class="pick" role="toolbar" aria-label={t.look} onKeyDown={moveFocusByArrowKey}>
       {(["system", "light", "dark"] as const).map((theme) => (

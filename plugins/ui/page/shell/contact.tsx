@@ -12,12 +12,12 @@ import { switchLanguage, t } from "./messages.ts";
 export function ConnectionIndicator() {
   const state = connectionState.value;
   const paused = state.kind === "live" && !settings.live.value;
-  const look = state.kind === "lost" ? "gone" : state.kind !== "live" || paused ? "stale" : "";
+  const className = state.kind === "lost" ? "gone" : state.kind !== "live" || paused ? "stale" : "";
   const config = self.value?.Config;
   return (
     <div class="foot" role="status">
       <div class="live">
-        <span class={`beat ${look}`} />
+        <span class={`beat ${className}`} />
         {state.kind === "stale" ? t.old(durationText(state.age)) : t[paused ? "paused" : state.kind]}
         <button type="button" class="faint" lang={t.other.code} onClick={switchLanguage}>
           {t.other.name}

@@ -29,7 +29,7 @@ interface Destination {
 
 export type PaletteEntry = Command | Destination;
 
-/** Entries of one sort, among others and alone. */
+/** The limits for one kind of entry: in mixed results, and after a prefix such as "@". */
 const fewMax = 5;
 const manyMax = 30;
 const keysMax = 3;
@@ -150,12 +150,12 @@ function actionsOn(subject: Service | Node): Command[] {
 }
 
 function preferences(): Command[] {
-  const looks = (["light", "dark", "system"] as const).map((theme) => ({
+  const themes = (["light", "dark", "system"] as const).map((theme) => ({
     label: t.looks[theme],
     icon: "settings",
     run: () => {
       settings.theme.value = theme;
     },
   }));
-  return [...looks, { label: t.otherLanguage, icon: "globe", run: switchLanguage }];
+  return [...themes, { label: t.otherLanguage, icon: "globe", run: switchLanguage }];
 }

@@ -24,7 +24,7 @@ function Palette({ offered }: { offered: readonly Command[] }) {
   const [chosenId, setChosenId] = useState("");
   const { word, actions, destinations } = usePaletteEntries(text, offered);
   const all: PaletteEntry[] = [...actions, ...destinations];
-  // A name and Enter must change nothing: they run a failing check, or lead to the place.
+  // Typing a name and pressing Enter must be safe: it reruns a failing check, or navigates.
   const usual = actions[0]?.key === "r" ? actions[0] : (destinations[0] ?? actions[0]);
   const at = all.indexOf((all.find((entry) => idOf(entry) === chosenId) ?? usual) as PaletteEntry);
   useLayoutEffect(() => void document.getElementById(`entry-${at}`)?.scrollIntoView({ block: "nearest" }), [at]);

@@ -59,7 +59,10 @@ export function Shell() {
   );
 }
 
-/** Leads there once, so that a user who may read only keys can still go and read them. */
+/**
+ * Redirects to the sign-in page only once, so that a user who may read only keys can still go and
+ * read them.
+ */
 function useSignInWhenLockedOut(): void {
   const { data, error } = useCatalog();
   const lockedOut = isTokenRejected.value && settings.token.value === "" && (data?.nodes.length === 0 || error?.status === 403);
@@ -80,7 +83,7 @@ function applySettings(): void {
   document.documentElement.dataset["theme"] = settings.theme.value;
 }
 
-/** An address that is passed on must name its datacenter. */
+/** Adds the datacenter to the URL, so that a shared link opens the same one. */
 function completeAddress(): void {
   const { datacenter: named, page, rest } = route.value;
   if (named === "" && /^\w/.test(datacenter.value)) navigate(href([page, ...rest]) + location.search, { replace: true });

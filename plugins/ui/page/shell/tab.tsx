@@ -1,4 +1,7 @@
-/** The browser's tab: its title and icon, the places that it has shown, and spoken news. */
+/**
+ * The browser's tab: its title and icon, recently visited pages, and announcements for screen
+ * readers.
+ */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { connectionState } from "../base/agent.ts";
 import { assetUrl } from "../base/base.ts";
@@ -43,16 +46,16 @@ export function BrowserTabStatus() {
   }, [label, page, datacenter]);
 
   const known = useRef<ReadonlySet<string> | undefined>(undefined);
-  const [news, setNews] = useState("");
+  const [announcement, setAnnouncement] = useState("");
   useLayoutEffect(() => {
     const fresh = failing?.filter((name) => known.current?.has(name) === false) ?? [];
-    if (fresh.length > 0) setNews(t.worsened(fresh.slice(0, announcedMax).join(", ")));
-    else if (count !== known.current?.size) setNews("");
+    if (fresh.length > 0) setAnnouncement(t.worsened(fresh.slice(0, announcedMax).join(", ")));
+    else if (count !== known.current?.size) setAnnouncement("");
     known.current = failing && new Set(failing);
   }, [data]);
   return (
     <div class="sr" role="status">
-      {news}
+      {announcement}
     </div>
   );
 }

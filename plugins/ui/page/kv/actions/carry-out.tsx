@@ -4,7 +4,9 @@ import type { Operation } from "../store/operations.ts";
 import { progress, transactInBatches } from "../store/store.ts";
 import { t } from "./messages.ts";
 
-/** Rejects unless all operations succeed. `onEnd` hears in either case how many are done. */
+/**
+ * Rejects unless all operations succeed. `onEnd` is always called, with the number that succeeded.
+ */
 export async function runOperations(operations: readonly Operation[], onEnd?: (done: number) => void): Promise<void> {
   const { done, changedKey, error } = await transactInBatches(operations);
   onEnd?.(done);

@@ -13,7 +13,7 @@ import { t } from "./messages.ts";
 const untypedKeysMax = 100;
 const namedKeysMax = 3;
 
-/** Deletes exactly the versions that the question has counted, so the undo is complete. */
+/** Deletes exactly the versions that the confirmation dialog counted, so the undo is complete. */
 export async function confirmDelete(path: string): Promise<void> {
   const entries = await readEntries(path);
   const within = datacenter.value;
@@ -24,7 +24,7 @@ export async function confirmDelete(path: string): Promise<void> {
   const onEnd = (done: number) => {
     closeDialog();
     if (done === count && datacenter.value === within && currentPath() === path) navigate(keyHref(parentOf(path)));
-    if (done > 0) notify({ text: t.deleted(done), undo: () => bringBack(path, entries) }, within);
+    if (done > 0) notify({ text: t.deleted(done), undo: () => undoDelete(path, entries) }, within);
   };
   confirm({
     icon: isFolder(path) ? "folder" : "trash",
@@ -55,7 +55,7 @@ export async function confirmDelete(path: string): Promise<void> {
 }
 
 /** A key that somebody has written since keeps its new value. */
-async function bringBack(path: string, entries: readonly Entry[]): Promise<void> {
+async function undoDelete(path: string, entries: readonly Entry[]): Promise<void> {
   const writes = neededWrites(entries, await readEntries(path));
   const missing = writes.filter(({ before }) => before === undefined);
   await runOperations(missing.map(casOperation));

@@ -91,13 +91,13 @@ async function create(path: string): Promise<void> {
   show(path);
 }
 
-interface Way {
+interface SourceAndTarget {
   readonly from: string;
   readonly to: string;
 }
 
 /** A key that goes to a folder keeps its name. A folder stays a folder. */
-async function plan({ from, to }: Way) {
+async function plan({ from, to }: SourceAndTarget) {
   const target = isFolder(from) ? to.replace(/\/?$/, "/") : isFolder(to) ? to + nameOf(from) : to;
   const [entries, present] = await Promise.all([readEntries(from), readEntries(target)]);
   if (entries.length === 0) throw new Error(t.gone(displayName(from)));
@@ -108,22 +108,22 @@ async function plan({ from, to }: Way) {
   };
 }
 
-async function copy(way: Way): Promise<void> {
-  const { target, present, steps } = await plan(way);
+async function copy(paths: SourceAndTarget): Promise<void> {
+  const { target, present, steps } = await plan(paths);
   const writes = neededWrites(
     steps.map(({ after }) => after),
     present,
   );
   if (present.length > 0)
-    return openDialog(<Preview action="copy" source={displayName(way.from)} count={steps.length} writes={writes} />);
+    return openDialog(<Preview action="copy" source={displayName(paths.from)} count={steps.length} writes={writes} />);
   await runOperations(writes.map(casOperation));
   show(target);
   notify({ text: t.written(writes.length) });
 }
 
 /** Each key is written before it is deleted, so a move that stops halfway loses nothing. */
-async function move(way: Way): Promise<void> {
-  const { target, present, steps } = await plan(way);
+async function move(paths: SourceAndTarget): Promise<void> {
+  const { target, present, steps } = await plan(paths);
   const taken = new Set(present.map(({ Key }) => Key));
   for (const { entry, after } of steps) {
     if (taken.has(after.Key)) throw new Error(t.exists(displayName(after.Key)));

@@ -49,8 +49,8 @@ export function useVersions(key: string, isKept: boolean): readonly Version[] {
 }
 
 /**
- * Asks the leader for a key, or for all keys of a folder. Every plan of writes begins here, so this
- * rejects if the user turns to another datacenter meanwhile.
+ * Asks the leader for a key, or for all keys of a folder. Writes are planned from the result, so
+ * this rejects if the user switches to another datacenter meanwhile.
  */
 export async function readEntries(path: string): Promise<readonly Entry[]> {
   const dc = datacenter.value;

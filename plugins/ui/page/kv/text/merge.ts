@@ -60,7 +60,10 @@ function bySide<Value>(make: (side: Side) => Value): Record<Side, Value> {
   return { mine: make("mine"), theirs: make("theirs") };
 }
 
-/** Splits an edit that keeps the number of lines, so that a dispute stays as small as it is. */
+/**
+ * Splits an edit that keeps the number of lines, so that a dispute covers only the lines that
+ * conflict.
+ */
 function lineByLine(edit: Edit): readonly Edit[] {
   if (edit.lines.length !== edit.end - edit.start) return [edit];
   return edit.lines.map((line, at) => ({ start: edit.start + at, end: edit.start + at + 1, lines: [line] }));

@@ -31,7 +31,7 @@ export function Tree({ path, names }: { path: string; names: object | null | und
   const view = useMemo(() => ({ root: "", open, search }), [open, search, names, values.data]);
   const toggle = (folder: string) =>
     setOpen(open.includes(folder) ? open.filter((other) => other !== folder) : [...open, folder]);
-  const turn = (to: "previous" | "next") => async () => {
+  const goTo = (to: "previous" | "next") => async () => {
     const neighbour = (await callWorker("locate", { view, path }))[to];
     if (neighbour !== undefined) navigate(keyHref(neighbour, { q: search || undefined }));
   };
@@ -39,8 +39,8 @@ export function Tree({ path, names }: { path: string; names: object | null | und
     o: () => document.querySelector<HTMLElement>(".tree a:focus")?.click(),
     j: () => focusRow(1),
     k: () => focusRow(-1),
-    "[": turn("previous"),
-    "]": turn("next"),
+    "[": goTo("previous"),
+    "]": goTo("next"),
   });
   return (
     <div class={isFolder(path) ? "keys" : "keys no-phone"}>

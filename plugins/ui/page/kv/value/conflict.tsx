@@ -71,7 +71,7 @@ export function Conflict({ draft, theirs, versions }: { draft: Draft; theirs: En
 
 function Banner({ regions, savedAt }: { regions: readonly Region[]; savedAt: number | undefined }) {
   const banner = useRef<HTMLDivElement>(null);
-  // The editor had the focus and is gone. From here, a screen reader tells why.
+  // The focused editor has been removed. Focus the banner, so that a screen reader announces why.
   useLayoutEffect(() => banner.current?.focus(), []);
   const lines = (...verdicts: Region["verdict"][]) =>
     regions

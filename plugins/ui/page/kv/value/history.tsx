@@ -50,7 +50,7 @@ export function History({ entry, versions }: HistoryProps) {
                     icon="back"
                     label={t.bringBack}
                     writes
-                    onClick={() => bringBack(version, entry)}
+                    onClick={() => restoreVersion(version, entry)}
                   />
                 )
               )}
@@ -68,7 +68,7 @@ function leaveEditor(key: string): void {
   if (!isUnsaved(draftOf(key))) setDraft(key, undefined);
 }
 
-async function bringBack(version: Version, entry: Entry | undefined): Promise<void> {
+async function restoreVersion(version: Version, entry: Entry | undefined): Promise<void> {
   await runOperations([casOperation({ before: entry, after: version })]);
   leaveEditor(version.Key);
   navigate(keyHref(version.Key), { replace: true });
@@ -102,7 +102,10 @@ export function SelectedVersionsDiff({
   const indexOf = (name: string) => versions.findIndex(({ Version }) => String(Version) === query.get(name));
   const after = versions[indexOf("version")];
   const before = query.has("with") ? versions[indexOf("with")] : (versions[indexOf("version") + 1] ?? after);
-  const both = (tell: (version: Version) => string) => ({ before: tell(before as Version), after: tell(after as Version) });
+  const both = (describe: (version: Version) => string) => ({
+    before: describe(before as Version),
+    after: describe(after as Version),
+  });
   return (
     <>
       <PathBar path={path}>
@@ -120,7 +123,7 @@ export function SelectedVersionsDiff({
           />
           <div class="bar last">
             {!before.Deleted && (
-              <Button class="tiny" icon="back" writes onClick={() => bringBack(before, entry)}>
+              <Button class="tiny" icon="back" writes onClick={() => restoreVersion(before, entry)}>
                 {t.bringBackNumber(numberText(before.Version))}
               </Button>
             )}

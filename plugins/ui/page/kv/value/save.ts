@@ -7,7 +7,10 @@ import { t } from "./messages.ts";
 
 let lastSave: Promise<unknown> = Promise.resolve();
 
-/** Saves the draft of a key, or gives it `theirs`. Saves take turns, or they would conflict. */
+/**
+ * Saves the draft of a key. On a conflict, it sets the draft's `theirs` instead. Saves run one at a
+ * time, or they would conflict with each other.
+ */
 export function save(key: string): Promise<void> {
   const within = datacenter.value;
   const saved = lastSave.then(() => (datacenter.value === within ? saveNow(key) : undefined));
@@ -28,7 +31,8 @@ async function saveNow(key: string): Promise<void> {
   if (text === undefined || datacenter.value !== within) return;
   const storedText = stored && textOf(stored);
   if (storedText === sent.text) return setDraft(key, { base: stored, text });
-  // Somebody has written right after us. The outdated index leads the next save into a merge.
+  // Somebody has written right after us. The outdated index makes the next save conflict, which
+  // starts a merge.
   if (isWritten) return setDraft(key, { base: { ...after, ModifyIndex: base?.ModifyIndex ?? 0 }, text });
   if (stored && storedText !== undefined) return setDraft(key, { base, text, theirs: stored });
   setDraft(key, { base: stored, text });

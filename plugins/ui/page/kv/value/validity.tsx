@@ -48,7 +48,7 @@ const jsonReasons = defineMessages<Record<string, string>>(
 );
 
 export function Validity({ format, mistake }: { format: Format | undefined; mistake: SyntaxIssue | null | undefined }) {
-  const told = ({ reason, ...position }: SyntaxIssue) =>
+  const describe = ({ reason, ...position }: SyntaxIssue) =>
     t.mistake({
       ...position,
       reason: format === "JSON" ? String(jsonReasons[reason] ?? jsonReasons["other"]) : displayName(reason),
@@ -58,7 +58,7 @@ export function Validity({ format, mistake }: { format: Format | undefined; mist
       {format && mistake !== undefined && (
         <>
           <HealthIcon health={mistake ? "warn" : "ok"} />
-          {mistake ? told(mistake) : t.valid(format)}
+          {mistake ? describe(mistake) : t.valid(format)}
         </>
       )}
     </span>

@@ -1,7 +1,7 @@
 /**
  * One key. It is read first, and edited on request.
  *
- *   reader.tsx     the value, or two of its versions
+ *   reader.tsx     the value, read-only
  *   save.ts        the check-and-set
  *   conflict.tsx   the merge, if somebody else was faster
  *   history.tsx    earlier versions, and facts about the key
@@ -39,7 +39,8 @@ export function Value({ path }: { path: string }) {
   const hasExisted = useRef(false);
   hasExisted.current ||= entry !== undefined;
   useLayoutEffect(() => {
-    // Consul's own page ends the address of a key in "/edit". A key of that very name comes first.
+    // Consul's own page ends the address of a key in "/edit". A key that really has that name takes
+    // precedence.
     if (live.data === null && !hasExisted.current && !draft && path.endsWith("/edit"))
       navigate(keyHref(path.slice(0, -"/edit".length)), { replace: true });
   }, [live.data]);

@@ -3,7 +3,7 @@ import { type LiveResult, useLive } from "../../base/live.ts";
 import { readBounded } from "../store/bounded.ts";
 import { callWorker } from "./client.ts";
 
-/** Any write makes the agent send all names again, so the page rests 5 s after 100,000 of them. */
+/** Any write makes the agent send all names again, so the page waits 5 s after 100,000 of them. */
 const namesPerMillisecond = 20;
 const read = async (response: Response) => callWorker("keepNames", await readBounded(response));
 
@@ -12,7 +12,7 @@ export function useSyncKeyNames(needed = true): LiveResult<{ count: number }> {
   return useLive(needed ? "kv/" : undefined, {
     query: { keys: true },
     read,
-    restAfter: ({ count }) => count / namesPerMillisecond,
+    delayAfter: ({ count }) => count / namesPerMillisecond,
   });
 }
 

@@ -5,7 +5,7 @@
  *   rows.ts     the rows of a tree or a search
  *   values.ts   parses the values in turns
  *   names.ts    the page's hooks that fill and search the names
- *   client.ts   the page's end of the line
+ *   client.ts   calls the worker from the page
  */
 
 import { parseWithExactFlags } from "../../../../../core/values/kv-flags.ts";
@@ -40,7 +40,7 @@ const tasks = {
     last = undefined;
     return { count: names.length };
   },
-  /** Without an answer, it forgets the values. */
+  /** Without `json`, it clears the values. */
   async keepValues(json: Blob | undefined) {
     values = await betweenFrames(parseValues((await json?.text()) ?? "[]"));
     last = undefined;
