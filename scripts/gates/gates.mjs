@@ -12,7 +12,16 @@ import { installTool } from "../setup/tools.mjs";
 import { plantedWideComment, wideProse } from "./comments.mjs";
 import { undocumentedMembers, writeExamples } from "./docstrings.mjs";
 import { read, rootDocuments, sources } from "./sources.mjs";
-import { missingNames, missingPaths, plantedDiagram, plantedMissingName, plantedMissingPath, wrongLayers } from "./structure.mjs";
+import {
+  missingNames,
+  missingPaths,
+  plantedDiagram,
+  plantedFolderList,
+  plantedMissingName,
+  plantedMissingPath,
+  wrongFolders,
+  wrongLayers,
+} from "./structure.mjs";
 import { importsByPath, plantedPath } from "./text.mjs";
 import { plantedVersion, staleVersions, versionedFiles } from "./version.mjs";
 
@@ -48,9 +57,14 @@ export const gates = {
       return unlistedPages(read("docs/README.md"), pages);
     },
     "ARCHITECTURE.md shows the real layers": () => search([read("ARCHITECTURE.md")], wrongLayers, plantedDiagram),
-    "every file that ARCHITECTURE.md names exists"() {
+    "every file that the architecture pages name exists"() {
       const files = program().map(({ file }) => file);
-      return search([read("ARCHITECTURE.md")], (document) => missingNames(document, files), plantedMissingName);
+      const pages = ["ARCHITECTURE.md", ...["caches", "limiters", "code-index"].map((name) => `docs/internals/${name}.md`)];
+      return search(pages.map(read), (document) => missingNames(document, files), plantedMissingName);
+    },
+    "the READMEs of core, adapters and plugins list their folders"() {
+      const pages = ["core", "adapters", "plugins"].map((folder) => read(`${folder}/README.md`));
+      return search(pages, wrongFolders, plantedFolderList);
     },
     "the version is that of package.json": () => search(versionedFiles(), staleVersions, plantedVersion),
   },

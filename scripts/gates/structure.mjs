@@ -1,6 +1,6 @@
 // Rules for the layout of the program, and for the documents that describe it.
-import { existsSync } from "node:fs";
-import { basename } from "node:path";
+import { existsSync, readdirSync } from "node:fs";
+import { basename, dirname } from "node:path";
 import { layers } from "./layers.cjs";
 
 export const plantedDiagram = "```\nbase   core/   types\n```";
@@ -24,6 +24,19 @@ export function wrongLayers({ file, text }) {
   return describe([...shown]) === expected ? [] : [`${file}: the diagram of the layers must show\n${expected}`];
 }
 
+export const plantedFolderList = "| `gone` | A folder that does not exist. |";
+
+/** Compares the folders that a README's tables list with those next to the README. */
+export function wrongFolders({ file, text }) {
+  const listed = text.match(/(?<=^\| `)[\w-]+(?=` \|)/gm) ?? [];
+  const entries = readdirSync(dirname(file), { withFileTypes: true });
+  const folders = entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
+  return [
+    ...folders.filter((name) => !listed.includes(name)).map((name) => `${file}: add a line for the folder ${name}`),
+    ...listed.filter((name) => !folders.includes(name)).map((name) => `${file}: there is no folder ${name}`),
+  ];
+}
+
 export const plantedMissingName = "See `gone.ts`.";
 
 /**
@@ -31,7 +44,9 @@ export const plantedMissingName = "See `gone.ts`.";
  * must be that of a file at the root or among `files`.
  */
 export function missingNames({ file, text }, files) {
-  const names = text.match(/[\w./-]+\.(?:tsx?|[cm]?js|jsonc?|md|sh)\b|(?<=`)(?!proconsul\/)[\w.-]+\/[\w./-]*(?=`)/g) ?? [];
+  const withoutLinkTargets = text.replaceAll(/\]\([^)]*\)/g, "]");
+  const names =
+    withoutLinkTargets.match(/[\w./-]+\.(?:tsx?|[cm]?js|jsonc?|md|sh)\b|(?<=`)(?!proconsul\/)[\w.-]+\/[\w./-]*(?=`)/g) ?? [];
   const exists = (name) => existsSync(name) || (!name.includes("/") && files.some((path) => basename(path) === name));
   return names.filter((name) => !exists(name)).map((name) => `${file}: there is no ${name}`);
 }

@@ -1,6 +1,6 @@
 /**
- * No cache of the read path outlives a permission. ARCHITECTURE.md lists the caches, and the reads
- * below pass through them.
+ * No cache of the read path outlives a permission. docs/internals/caches.md lists the caches, and
+ * the reads below pass through them.
  */
 import { after, before } from "node:test";
 import { hcl, managementSecret } from "../support/acl.ts";

@@ -29,7 +29,7 @@ export interface WriteRequest {
 }
 
 let lastHost = 0;
-/** Each agent gets a new address, because the agents of an earlier cluster may still hold theirs. */
+/** Each agent gets a new address, because those of an earlier cluster still hold theirs. */
 function nextAddress(): string {
   lastHost++;
   return `127.77.${process.pid % 250}.${lastHost}`;
