@@ -993,6 +993,21 @@ export interface ConfigKeys {
     readonly statsd_address?: string | undefined;
     /** The `HOST:PORT` of a statsite server, which gets the metrics over TCP. */
     readonly statsite_address?: string | undefined;
+    /** The block `certificate`. */
+    readonly certificate?: {
+      /** Ignored, because it tunes a feature that the agent does not have. */
+      readonly cache_duration?: string | undefined;
+      /** Ignored, because it tunes a feature that the agent does not have. */
+      readonly critical_threshold_days?: number | undefined;
+      /** Ignored, because it tunes a feature that the agent does not have. */
+      readonly enabled?: boolean | undefined;
+      /** Ignored, because it tunes a feature that the agent does not have. */
+      readonly exclude_auto_renewable?: boolean | undefined;
+      /** Ignored, because it tunes a feature that the agent does not have. */
+      readonly info_threshold_days?: number | undefined;
+      /** Ignored, because it tunes a feature that the agent does not have. */
+      readonly warning_threshold_days?: number | undefined;
+    };
     /** Ignored, because it tunes a feature that the agent does not have. */
     readonly "disable_compat_1.9"?: boolean | undefined;
     /** Ignored, because it tunes a feature that the agent does not have. */
@@ -2055,19 +2070,23 @@ export interface CheckDefinitionInput {
   readonly disable_redirects?: boolean | undefined;
   /** The same as `disable_redirects`. */
   readonly disableRedirects?: boolean | undefined;
-  /** The number of successes in a row after which the check passes. By default one is enough. */
+  /**
+   * The number of successes in a row after which the check passes. By default one is enough. The
+   * first result of a new check counts immediately.
+   */
   readonly success_before_passing?: number | undefined;
   /** The same as `success_before_passing`. */
   readonly successBeforePassing?: number | undefined;
   /**
    * The number of failures in a row after which the check warns. It may not exceed
-   * `check.failures_before_critical`.
+   * `check.failures_before_critical`. The first result of a new check counts immediately.
    */
   readonly failures_before_warning?: number | undefined;
   /** The same as `failures_before_warning`. */
   readonly failuresBeforeWarning?: number | undefined;
   /**
    * The number of failures in a row after which the check is critical. By default one is enough.
+   * The first result of a new check counts immediately.
    */
   readonly failures_before_critical?: number | undefined;
   /** The same as `failures_before_critical`. */

@@ -425,6 +425,12 @@ const newerVersionRows = [
   // Servers always stream, and the answers are the same either way.
   ["rpc.enable_streaming", "bool", true, "no", "idle"],
   ["server_rejoin_age_max", "duration", none, "no", "unsupported"],
+  ["telemetry.certificate.cache_duration", "duration", none, "no", "idle"],
+  ["telemetry.certificate.critical_threshold_days", "int", none, "no", "idle"],
+  ["telemetry.certificate.enabled", "bool", true, "no", "idle"],
+  ["telemetry.certificate.exclude_auto_renewable", "bool", false, "no", "idle"],
+  ["telemetry.certificate.info_threshold_days", "int", none, "no", "idle"],
+  ["telemetry.certificate.warning_threshold_days", "int", none, "no", "idle"],
   // The dot before a digit belongs to the name.
   ["telemetry.disable_compat_1.9", "bool", false, "no", "idle"],
   ["telemetry.disable_per_tenancy_usage_metrics", "bool", false, "no", "idle"],

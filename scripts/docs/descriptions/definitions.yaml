@@ -118,11 +118,11 @@ Check definitions:
   check.alias_node: The node of `check.alias_service`, if that service is on another node. On its
     own, this key defines a check that mirrors the health of that node.
   check.success_before_passing: The number of successes in a row after which the check passes. By
-    default one is enough.
+    default one is enough. The first result of a new check counts immediately.
   check.failures_before_warning: The number of failures in a row after which the check warns. It may not
-    exceed `check.failures_before_critical`.
+    exceed `check.failures_before_critical`. The first result of a new check counts immediately.
   check.failures_before_critical: The number of failures in a row after which the check is critical. By
-    default one is enough.
+    default one is enough. The first result of a new check counts immediately.
   check.deregister_critical_service_after: Removes the service when this check has been critical for
     this long. The minimum is one minute.
   check.output_max_size: The number of bytes of output that are kept, if it is lower than
