@@ -36,7 +36,7 @@ export function isTemporary(error: unknown): boolean {
 
 /** Says whether the request itself or its token is wrong, so that a later attempt fails, too. */
 export function isRejection(error: ConsulError): boolean {
-  return error.code === "bad-request" || error.code === "permission-denied" || error.code === "not-found";
+  return ["bad-request", "permission-denied", "not-found", "not-supported"].includes(error.code);
 }
 
 /** Like `String(error)`, but includes the reasons that are nested in the error. */

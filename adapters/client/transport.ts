@@ -467,6 +467,7 @@ function parseResponse(subject: string, request: ApiRequest, { ok, status }: Res
 }
 
 function codeOfStatus(status: number): ConsulError["code"] {
+  if (status === 501) return "not-supported";
   if (status >= 500 || status === 429) return "unavailable";
   if (status === 401 || status === 403) return "permission-denied";
   return status === 404 ? "not-found" : "bad-request";

@@ -72,7 +72,8 @@ export interface CreateAgentOptions {
   /**
    * Which ports the agent listens on. Default: "random".
    *
-   * - "random": HTTP, DNS and the other services use free ports of 127.0.0.1.
+   * - "random": HTTP, DNS and the other services use free ports of 127.0.0.1, unless `config`
+   *   sets their ports.
    * - "none": the agent opens no sockets. `fetch` and `consul` still work.
    * - "configured": the agent uses the ports in `config`, or else Consul's default ports.
    */

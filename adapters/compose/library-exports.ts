@@ -5,6 +5,8 @@ export type { ConfigInput } from "../../core/config/input.ts";
 export type { CheckDefinitionInput, ConfigKeys, ServiceDefinitionInput } from "../../core/config/input-keys.ts";
 export type { PluginSettings } from "../../core/config/plugins.ts";
 export { AgentError, type AgentErrorOptions, type ErrorCode } from "../../core/errors/errors.ts";
+export type { DiscoveryProvider } from "../../core/plugin/discovery.ts";
+export { ConsulError } from "../client/errors.ts";
 export type { Client } from "../client/fetch/types.ts";
 export type { Plugin } from "../plugin/plugin.ts";
 export type { KeyValueChanges, KeyValueStore, OpenKeyValueStore } from "../shared/storage/key-value-store.ts";

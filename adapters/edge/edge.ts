@@ -31,8 +31,11 @@ import type { DurableObjectContext } from "./platform.ts";
 import { agentDefaults, type ConsulVariables, httpTokenFromEnv, localConfigFromEnv } from "./settings.ts";
 import { createSqlStore } from "./sql-store.ts";
 
+export type { ConfigInput } from "../../core/config/input.ts";
 export type { DurableObjectContext, SqlStorage } from "./platform.ts";
 export type { ConsulVariables } from "./settings.ts";
+export type { BuiltInPlugin, Plugin };
+export { AgentError };
 
 /** The options of {@link Consul}. A subclass passes them to `super`. */
 export interface ConsulOptions {

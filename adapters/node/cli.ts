@@ -4,6 +4,7 @@ import type { RunConsulOptions } from "../compose/program.ts";
 import { createRuntime } from "./runtime.ts";
 
 export type { Feature } from "../compose/left-out.ts";
+export type { Plugin } from "../plugin/plugin.ts";
 export type { RunConsulOptions };
 
 /**

@@ -7,7 +7,7 @@ import type { KeyValueStore } from "../shared/storage/key-value-store.ts";
 import { keyValueStoreContract } from "./contract.ts";
 import { type StorageFixture, storageContract, type TestFunction, withFixture } from "./fixture.ts";
 
-export type { StorageFixture, TestFunction };
+export type { KeyValueStore, StorageFixture, TestFunction };
 
 /**
  * Registers the tests of a {@link KeyValueStore}, and of the storage that is built on it.

@@ -18,7 +18,6 @@ import { AgentError, hasErrorCode } from "../../core/errors/errors.ts";
 import { escapePath } from "../../core/go/url.ts";
 import { cancelledResponse, type DirectRequest } from "../../core/ports/http.ts";
 import type { Address } from "../../core/ports/net.ts";
-import type { BuildFlags } from "../../core/types/build-flags.ts";
 import type { Millis } from "../../core/types/ids.ts";
 import type { AuditDetails } from "../../core/values/audit.ts";
 import { copyOfText, utf8, utf8BinaryString } from "../../core/values/bytes.ts";
@@ -35,6 +34,7 @@ import { checkAllowedMethod, emptyReply, endpointBlockedReply, errorReply, type 
 import { ParsedRequest } from "./request.ts";
 import { RouteMetrics } from "./request-metrics.ts";
 import { callerIpOf, type HttpReply, type HttpRequest, isInProcess, type Route } from "./route.ts";
+import { missingPluginReply } from "./routes/unsupported.ts";
 import { replyWithCurrentIndex, type SharedReplyRead } from "./shared.ts";
 import { cleanPath, isPrintable, parseTarget } from "./target.ts";
 
@@ -240,9 +240,9 @@ export class HttpApp {
     const { ui, uiDir, uiContentPath } = this.#context.agent.config;
     const isOfDisabledUi = !ui && uiDir === "" && `${path}/`.startsWith(uiContentPath);
     if (!isOfDisabledUi) return emptyReply(404);
-    return (globalThis as BuildFlags).PROCONSUL_WITHOUT_UI
-      ? textReply(501, "This consul is built without the web UI")
-      : textReply(404, uiIsOff);
+
+    const hasUi = this.#context.agent.plugins().some(({ name }) => name === "ui");
+    return hasUi ? textReply(404, uiIsOff) : missingPluginReply("ui");
   }
 
   #root(method: string, request: Pick<HttpRequest, "header">): HttpReply {

@@ -132,6 +132,15 @@ describe("the option without", () => {
     assert.equal((await fetch(`${minimal.url}/v1/query`)).status, 501);
   });
 
+  it("a request for a feature that is left out says so, and a watch does not retry it", async () => {
+    await using agent = await createAgent({ without: ["ui", "prepared-queries"] });
+
+    const page = await agent.fetch("/ui/");
+
+    assert.match(`${page.status} ${await page.text()}`, /^501 .*needs the plugin "ui"/);
+    await assert.rejects(agent.consul.watch("/v1/query").next(), { code: "not-supported" });
+  });
+
   it("without removes a feature from an agent of proconsul/web", async () => {
     await using agent = await createWebAgent({ without: ["prepared-queries"] });
     assert.equal((await agent.fetch("/v1/query")).status, 501);

@@ -3,7 +3,6 @@ import {
   boolean,
   callback,
   duration,
-  integer,
   listOf,
   mapOf,
   nonEmpty,
@@ -24,7 +23,10 @@ export interface PluginCommand<Flags extends CommandFlags = CommandFlags> {
   readonly summary: string;
   /** The text of `consul NAME -h`. Empty lines separate paragraphs. Default: the summary. */
   readonly description?: string;
-  /** The positional arguments for the usage line, such as "KEY [VALUE]". Default: none is taken. */
+  /**
+   * The positional arguments for the usage line, such as "KEY [VALUE]". `run` must check their
+   * number. Default: the command takes none.
+   */
   readonly args?: string;
   /** The flags by name, without the dash. Standard flags such as `-token` are always added. */
   readonly flags?: Flags;
@@ -111,7 +113,7 @@ const flagName = /^[a-z][a-z0-9-]*$/i;
 const defaultRules: { readonly [Type in keyof FlagTypes]: Rule<FlagTypes[Type]> } = {
   string,
   boolean,
-  integer: integer(-Infinity),
+  integer: rule<number>("an integer", Number.isInteger),
   duration,
   list: listOf(string),
 };

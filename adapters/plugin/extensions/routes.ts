@@ -33,8 +33,9 @@ export interface PluginRoute {
   readonly methods?: readonly ("GET" | "PUT" | "POST" | "DELETE" | "PATCH")[];
   /**
    * The permission that the caller's token needs while ACLs are enabled. With "none", anyone may
-   * call the route, so it should access data only through {@link RouteContext.caller}. Default:
-   * agent:read for GET, and agent:write for other methods.
+   * call the route, so it should access data only through {@link RouteContext.caller}. At the edge,
+   * every request still needs the Durable Object's token. Default: agent:read for GET, and
+   * agent:write for other methods.
    */
   readonly permission?: RoutePermission | "none";
   /**

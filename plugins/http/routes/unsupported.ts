@@ -1,7 +1,7 @@
 /** Consul's endpoints that this agent refuses. docs/reference/differences.md gives the reasons. */
 import { AgentError } from "../../../core/errors/errors.ts";
 import { textReply } from "../reply.ts";
-import type { Route } from "../route.ts";
+import type { HttpReply, Route } from "../route.ts";
 
 /** For an endpoint that needs something which this runtime or role lacks. */
 export function notSupported(what: string): AgentError {
@@ -32,7 +32,11 @@ export function missingPluginRoutes(served: readonly Route[]): readonly Route[] 
   const isServed = (path: string): boolean =>
     served.some((route) => (path.endsWith("/") ? route.path.startsWith(path) : route.path === path));
   return Object.entries(optionalPaths).flatMap(([plugin, paths]) => {
-    const reply = textReply(501, `This endpoint needs the plugin "${plugin}", and this agent runs without it`);
+    const reply = missingPluginReply(plugin);
     return paths.filter((path) => !isServed(path)).map((path) => ({ path, methods: [], needs: "open", handle: () => reply }));
   });
+}
+
+export function missingPluginReply(plugin: string): HttpReply {
+  return textReply(501, `This endpoint needs the plugin "${plugin}", and this agent runs without it`);
 }

@@ -104,6 +104,7 @@ itInVirtualTime(
       "bad-request": [302, 400, 413, 499],
       "permission-denied": [401, 403],
       "not-found": [404],
+      "not-supported": [501],
       unavailable: [429, 500, 503],
     };
     for (const [code, statuses] of Object.entries(statusesByCode))
