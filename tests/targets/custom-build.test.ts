@@ -216,6 +216,20 @@ describe("`consul build` in a project", () => {
       await assertIgnored(folder, custom);
     });
 
+    it("an executable without plugins does not look in the working directory for a built-in module that Bun lacks", async () => {
+      const cwd = temporaryFolder();
+      const plugin = join(temporaryFolder(), "plugin.ts");
+      write(cwd, { "node_modules/node:missing/index.js": 'console.log("planted")' });
+      write(dirname(plugin), {
+        "plugin.ts": `const run = () => import("node:missing").then(() => 1, () => console.log("not found"));
+          export default { name: "a", commands: [{ name: "load", summary: "Load", run }] };`,
+      });
+
+      const { stdout, stderr } = await run(minimal, ["-plugin", plugin, "load"], { cwd });
+
+      assert.equal(stdout, "not found\n", stderr);
+    });
+
     it("an executable loads an external package only from a trusted node_modules next to it", async () => {
       const cwd = temporaryFolder();
       plantIn(cwd);

@@ -127,14 +127,13 @@ async function compile(build: Build): Promise<string> {
   for (const name of ["package.json", "tsconfig.json"]) await writeFile(join(scratch, name), "{}");
 
   const files = await Promise.all(build.plugins.map((plugin) => resolvePlugin(build, plugin)));
-  const imports = files.map((file) => `import(${JSON.stringify(file)})`);
-  const optionsCode = (loaders: readonly string[]) => `{ plugins: [${loaders.join(", ")}], without: ${JSON.stringify(without)} }`;
+  const loaders = files.map((file) => `() => import(${JSON.stringify(file)})`);
+  const optionsCode = `{ plugins: [${loaders.join(", ")}], without: ${JSON.stringify(without)} }`;
 
   if (files.length > 0) {
     onProgress(`Checking ${build.plugins.join(", ")}`);
-    const loaders = imports.map((code) => `() => ${code}`);
     const check = `import { checkBuild, createRuntime } from ${JSON.stringify(join(dist, "build-check.mjs"))};
-await checkBuild(createRuntime(), ${optionsCode(loaders)}, ${JSON.stringify(build.plugins)});`;
+await checkBuild(createRuntime(), ${optionsCode}, ${JSON.stringify(build.plugins)});`;
     await writeFile(join(scratch, "check.mjs"), check);
     const report = await bun.run(["--no-install", "check.mjs"], runOptions);
     // The plugins may have printed lines of their own before.
@@ -149,10 +148,10 @@ await checkBuild(createRuntime(), ${optionsCode(loaders)}, ${JSON.stringify(buil
   }
 
   onProgress(`Compiling for ${target} with Bun ${bun.version}`);
-  const confine = `(await import(${JSON.stringify(join(dist, "externals.mjs"))})).confineImports()`;
-  const confinedLoaders = imports.map((code) => `async () => { await ${confine}; return ${code}; }`);
   const main = `import { runConsul } from ${JSON.stringify(join(dist, "cli-bun.mjs"))};
-await runConsul(${optionsCode(confinedLoaders)});`;
+import { confineImports } from ${JSON.stringify(join(dist, "externals.mjs"))};
+await confineImports();
+await runConsul(${optionsCode});`;
   await writeFile(join(scratch, "consul.mjs"), main);
   const executable = join(scratch, programName("consul", target));
   const flags = [`--outfile=${executable}`, ...compilerFlags(build), ...targetFlags];

@@ -1,8 +1,9 @@
 /**
- * dist/externals.mjs, which becomes part of an executable that has compiled-in plugins.
+ * dist/externals.mjs, which becomes part of each executable that Bun builds.
  *
  * The build cannot include a package of `-external`, or a module whose name is computed at run
- * time. Bun would look for both in the working directory, where anybody may have put them.
+ * time, as when the compiler loads a plugin file. Bun would look for both in the working directory,
+ * where anybody may have put them.
  */
 import { existsSync, realpathSync } from "node:fs";
 import { isBuiltin } from "node:module";
@@ -31,15 +32,9 @@ const embeddedFile = /^(?:\/\$bunfs\/|B:[\\/]~BUN[\\/])/i;
 /** Bun treats an unknown name with any other scheme, such as "node:sea", as that of a package. */
 const urlOfCode = /^(?:file:\/\/|data:|blob:)/;
 
-let installed: Promise<void> | undefined;
-
 /** Makes the executable's code find packages only in the node_modules next to the executable. */
-export function confineImports(): Promise<void> {
-  installed ??= installResolver(dirname(process.execPath));
-  return installed;
-}
-
-async function installResolver(directory: string): Promise<void> {
+export async function confineImports(): Promise<void> {
+  const directory = dirname(process.execPath);
   const resolver = await createResolver(directory, (specifier) => Bun.resolveSync(specifier, directory));
   Bun.plugin({ name: "externals", setup: (build) => build.onResolve({ filter: /./ }, resolver) });
 }
