@@ -57,8 +57,8 @@ export interface BasicClientOptions {
    */
   readonly token?: string | (() => string | Promise<string>) | undefined;
   /**
-   * Sends the requests to agents, for example the `fetch` of an embedded agent.
-   * Default: the client's own connections on Node, Bun and Deno, and the global `fetch` elsewhere.
+   * Sends the requests to agents, for example the `fetch` of a Worker's binding. Default: the
+   * client's own connections on Node, Bun and Deno, and the global `fetch` elsewhere.
    */
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
   /**

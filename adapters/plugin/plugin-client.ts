@@ -20,6 +20,8 @@ const retryDelayMin: Millis = 50;
 const retryDelayMax: Millis = 2000;
 /** How long a call of a running plugin waits for the cluster. */
 const clusterWaitMax: Millis = 10_000;
+/** How long a call in `start` waits for a session's node, which may never be registered. */
+const nodeWaitMax: Millis = 30_000;
 /** Includes watches, and calls that wait for the cluster. */
 const pendingCallsMax = 4096;
 
@@ -48,6 +50,7 @@ export function createPluginClient(scope: PluginScope, token: () => string, isIn
     const isCalledInStart = status.state === "starting";
     const isCalledInStop = stopping.aborted;
     const deadline = clock.monotonic() + clusterWaitMax;
+    let nodeDeadline: Millis | undefined;
     const backoff = new Backoff({ min: retryDelayMin, max: retryDelayMax });
 
     for (;;) {
@@ -65,6 +68,11 @@ export function createPluginClient(scope: PluginScope, token: () => string, isIn
 
         const isOverdue = clock.monotonic() > deadline;
         if (isOverdue && !isCalledInStart) throw error;
+
+        if (nodeNotRegistered.test(error.message)) {
+          nodeDeadline ??= clock.monotonic() + nodeWaitMax;
+          if (clock.monotonic() > nodeDeadline) throw error;
+        }
 
         if (isTooEarly(error)) {
           if (isOverdue) reportWait("is waiting for the cluster", error);

@@ -3,14 +3,13 @@
 import { Hono } from "hono";
 import { bearerAuth } from "hono/bearer-auth";
 import { createAgent } from "proconsul";
-import { createClient } from "proconsul/client";
 
 const token = process.env.ADMIN_TOKEN;
 if (!token) throw new Error("Set ADMIN_TOKEN to the token that may use /consul");
 
 // The agent opens no sockets, so the app's middleware guards the only way to it.
 export const agent = await createAgent({ listen: "none" });
-const consul = createClient({ fetch: agent.fetch });
+const { consul } = agent;
 
 const app = new Hono();
 app.get("/", async (c) => c.text((await consul.kv.get("greeting"))?.text ?? "Hello"));

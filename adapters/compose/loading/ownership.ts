@@ -1,6 +1,6 @@
 /**
  * Finds out which plugin a file in a stack trace belongs to. This is an estimate from the text of
- * the imports. It only decides under which name an error is reported.
+ * the imports.
  */
 
 import { readFile } from "node:fs/promises";
@@ -10,8 +10,15 @@ import { packageNameOf } from "./package-name.ts";
 const filesMax = 500;
 const importSpecifier = /\b(?:from|import|require)[\s(]*["']([^"'\n]+)["']/g;
 
-/** Returns a test for the files that `mainFile` imports, directly or through its other files. */
-export async function filesImportedBy(mainFile: string): Promise<(file: string) => boolean> {
+export interface PluginFiles {
+  /** True for the plugin's own source files. */
+  isSource(file: string): boolean;
+  /** True for those, and for the files of the packages that they import. */
+  owns(file: string): boolean;
+}
+
+/** Finds the files that `mainFile` imports, directly or through its other files. */
+export async function filesImportedBy(mainFile: string): Promise<PluginFiles> {
   const files = new Set([mainFile]);
   const packageFolders = new Set<string>();
   let filesRead = 0;
@@ -27,7 +34,10 @@ export async function filesImportedBy(mainFile: string): Promise<(file: string) 
       else if (!specifier.startsWith("proconsul/")) packageFolders.add(folderOfPackage(specifier));
     }
   }
-  return (file) => files.has(file) || [...packageFolders].some((folder) => file.includes(folder));
+  return {
+    isSource: (file) => files.has(file),
+    owns: (file) => files.has(file) || [...packageFolders].some((folder) => file.includes(folder)),
+  };
 }
 
 /** TypeScript and CommonJS may leave out the extension, and TypeScript writes ".js" for ".ts". */

@@ -12,7 +12,7 @@ import { AgentError, unreachable } from "../../../core/errors/errors.ts";
 import type { Runtime } from "../../../core/ports/mod.ts";
 import { ConsulError } from "../../client/errors.ts";
 import { ErrorLog, ownerOfError, type StatusTracker } from "../../plugin/support/status.ts";
-import { filesImportedBy } from "./ownership.ts";
+import { filesImportedBy, type PluginFiles } from "./ownership.ts";
 
 /** With the default of 10, the plugin's frame could be cut off below those of the agent. */
 const stackFramesMin = 50;
@@ -31,9 +31,8 @@ export interface UncaughtErrors {
   addObject(status: StatusTracker): void;
 }
 
-interface KnownPlugin {
+interface KnownPlugin extends PluginFiles {
   readonly status: StatusTracker;
-  owns(file: string): boolean;
 }
 
 type Origin =
@@ -78,10 +77,10 @@ export function catchUncaught(runtime: Runtime): UncaughtErrors {
 
   return {
     async addModule(status) {
-      plugins.push({ status, owns: await filesImportedBy(status.source) });
+      plugins.push({ status, ...(await filesImportedBy(status.source)) });
     },
     addObject(status) {
-      plugins.push({ status, owns: () => false });
+      plugins.push({ status, isSource: (file) => !isLibraryFile(file), owns: () => false });
     },
   };
 }
@@ -92,12 +91,18 @@ export function catchUncaught(runtime: Runtime): UncaughtErrors {
  */
 function originOf(error: unknown, plugins: readonly KnownPlugin[], isOfAgent: (file: string) => boolean): Origin {
   const files = stackFilesOf(error);
-  const isThrownInAgent = files[0] !== undefined && isOfAgent(files[0]);
-  if (isThrownInAgent && failedAssertion.test(Object(error).message)) return { kind: "agent" };
+  const isExpected = error instanceof ConsulError || isResultOfCall(error);
+  const isCrashInAgent = !isExpected && files[0] !== undefined && isOfAgent(files[0]);
+  if (isCrashInAgent) {
+    // Tracers and other libraries wrap the agent's timers, so their frames prove nothing.
+    const callers = files.filter((file) => !isOfAgent(file));
+    const isCalledByPlugin = callers.some((file) => plugins.some(({ isSource }) => isSource(normalize(file))));
+    if (!isCalledByPlugin && ownerOfError(error) === undefined) return { kind: "agent" };
+    if (failedAssertion.test(Object(error).message)) return { kind: "agent" };
+  }
 
   // A plugin may import a library of which the agent has a copy of its own.
-  const isAgentLibrary = (file: string) => isOfAgent(file) && file.includes("node_modules");
-  const otherFiles = files.filter((file) => !isAgentLibrary(file));
+  const otherFiles = files.filter((file) => !(isOfAgent(file) && isLibraryFile(file)));
   const owner = ownerOfError(error) ?? ownerOfFiles(otherFiles, plugins);
   if (owner !== undefined) return { kind: "plugin", suspects: [owner] };
 
@@ -105,9 +110,8 @@ function originOf(error: unknown, plugins: readonly KnownPlugin[], isOfAgent: (f
   const isOfSomePlugin = error instanceof ConsulError || !files.every(isOfAgent);
   if (isOfSomePlugin) return { kind: "plugin", suspects: plugins.map(({ status }) => status) };
 
-  // A socket's error, or a value that is not an Error, has no frames.
-  if (files.length === 0 || isResultOfCall(error)) return { kind: "unknown" };
-  return { kind: "agent" };
+  // What remains is the result of a call, or has no frames, like the error of a socket.
+  return { kind: "unknown" };
 }
 
 /** Returns the owner of the innermost file that only one plugin imports. */
@@ -127,6 +131,10 @@ function ownerOfFiles(files: readonly string[], plugins: readonly KnownPlugin[])
 function isResultOfCall(error: unknown): boolean {
   const { name } = Object(error);
   return error instanceof AgentError || name === "AbortError" || name === "SyntaxError";
+}
+
+function isLibraryFile(file: string): boolean {
+  return file.includes("node_modules");
 }
 
 /** A stack lists the bundle's chunks, which share a directory, or with source maps the sources. */

@@ -1,6 +1,7 @@
 /** The client of a route, which acts as the sender of the request would at a built-in route. */
 import type { AgentApi } from "../../../core/api/agent.ts";
 import { messageOf } from "../../../core/errors/errors.ts";
+import { errorFromText } from "../../../core/rpc/error-text.ts";
 import { abortWith } from "../../../core/time/cancel-source.ts";
 import { readConsistency, readDatacenter, readToken, refuseNamespace } from "../../../plugins/http/query.ts";
 import { HttpError } from "../../../plugins/http/reply.ts";
@@ -21,6 +22,7 @@ export function createCallerClient({ internals, clientFactory }: PluginScope, re
     token: readToken(request) ?? "",
     from: request.from,
     onError: (error) => internals.logger.log("debug", "A background request of a caller failed", { error: messageOf(error) }),
+    intercept: (send) => send().catch(failIfDatacenterIsUnknown),
     onFailure: addResponse,
   });
 
@@ -44,6 +46,13 @@ function readClientConsistency(request: HttpRequest, agent: AgentApi): Consisten
   if (maxStale > 0) return "leader";
   if (consistency !== "default") return consistency;
   return request.query.has("leader") ? "leader" : undefined;
+}
+
+/** A watch or a lock would retry this error, and the request would never get a response. */
+function failIfDatacenterIsUnknown(error: unknown): never {
+  const isUnknown = error instanceof ConsulError && errorFromText(error.message).code === "no-datacenter";
+  if (!isUnknown) throw error;
+  throw new ConsulError("bad-request", error.message, { status: 500 });
 }
 
 function addResponse(error: unknown): void {

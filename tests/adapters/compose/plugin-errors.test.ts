@@ -103,6 +103,18 @@ describe("uncaught errors", () => {
     assert.equal(outcomeOf(thrownIn([files.at("node_modules/hono/hono.js")])), "a");
   });
 
+  it("an error in the agent's own code exits the process, although a library has wrapped its timer", async () => {
+    await using files = pluginFiles({ "a.mjs": 'import "tracer"' });
+    const library = files.at("node_modules/tracer/timers.js");
+    const { outcomeOf } = await agentWith({ a: files.at("a.mjs") });
+    const withObject = await agentWith({}, ["own"]);
+
+    assert.equal(outcomeOf(thrownIn([agentFile, library])), "exit");
+    assert.equal(outcomeOf(thrownIn([agentFile, "/preloaded.cjs"])), "exit");
+    assert.equal(withObject.outcomeOf(thrownIn([agentFile, library])), "exit");
+    assert.equal(outcomeOf(thrownIn([agentFile, library, files.at("a.mjs")])), "a");
+  });
+
   it("a failed assertion of the agent exits the process, even if a plugin has called that code", async () => {
     const { outcomeOf } = await agentWith({}, ["own"]);
     for (const message of ["assertion failed: x", "unreachable: x"])
@@ -135,7 +147,7 @@ describe("uncaught errors", () => {
     await using files = pluginFiles(
       Object.fromEntries(Array.from({ length: 501 }, (_, at) => [`${at}.mjs`, `import "./${at + 1}.mjs"`])),
     );
-    const owns = await filesImportedBy(files.at("0.mjs"));
+    const { owns } = await filesImportedBy(files.at("0.mjs"));
     assert.deepEqual([owns(files.at("500.mjs")), owns(files.at("501.mjs"))], [true, false]);
   });
 
@@ -145,7 +157,7 @@ describe("uncaught errors", () => {
       "a.ts": 'require( "./json.js.d/b"); require("./c"); import "./old"; import "left-pad"',
       "dir/index.ts": 'import "../d.mjs"',
     });
-    const owns = await filesImportedBy(files.at("main.ts"));
+    const { owns } = await filesImportedBy(files.at("main.ts"));
     const owned = [
       "a.ts",
       "c.ts",

@@ -115,6 +115,13 @@ describe("a plugin's client", () => {
       assert.equal(await plugin.outcomeAfter(2000), "done");
     });
 
+  it("a call in a plugin's start waits about 30s for a session's node, from when the cluster responds", async () => {
+    const { api, outcomeAfter } = await calling("in start", "No cluster leader");
+    await outcomeAfter(60_000);
+    api.respond = () => new Response("Missing node registration", { status: 500 });
+    assert.deepEqual([await outcomeAfter(30_000), await outcomeAfter(5000)], ["pending", "failed in subject"]);
+  });
+
   for (const end of ["its signal is aborted", "its plugin stops"])
     it(`a waiting call fails at once when ${end}`, async () => {
       const { controller, stop, outcomeAfter } = await calling("later", "No cluster leader");
@@ -230,6 +237,12 @@ describe("the caller client of a route", () => {
       const { response } = await throughRoute(call);
       assert.deepEqual([response.status, await response.text()], [400, message]);
     }
+  });
+
+  it("a route that watches through its caller responds with 500 if the datacenter is unknown", async () => {
+    const respond = () => new Response("No path to datacenter", { status: 500 });
+    const { response, sent } = await throughRoute(({ watch }) => watch("/v1/kv/a").next(), "dc=typo", respond);
+    assert.deepEqual([response.status, sent], [500, ["?dc=typo"]]);
   });
 
   for (const [query, expected] of Object.entries({
