@@ -57,8 +57,8 @@ export interface BasicClientOptions {
    */
   readonly token?: string | (() => string | Promise<string>) | undefined;
   /**
-   * Sends the requests to agents, for example the `fetch` of an embedded agent.
-   * Default: the client's own connections on Node, Bun and Deno, and the global `fetch` elsewhere.
+   * Sends the requests to agents, for example the `fetch` of a Worker's binding. Default: the
+   * client's own connections on Node, Bun and Deno, and the global `fetch` elsewhere.
    */
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
   /**
@@ -467,6 +467,7 @@ function parseResponse(subject: string, request: ApiRequest, { ok, status }: Res
 }
 
 function codeOfStatus(status: number): ConsulError["code"] {
+  if (status === 501) return "not-supported";
   if (status >= 500 || status === 429) return "unavailable";
   if (status === 401 || status === 403) return "permission-denied";
   return status === 404 ? "not-found" : "bad-request";
