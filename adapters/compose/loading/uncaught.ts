@@ -25,9 +25,9 @@ const sourceDirectory = /^(?:core|adapters|plugins|node_modules)[\\/]/;
 
 /** Registers the plugins that may leave an error uncaught. */
 export interface UncaughtErrors {
-  /** The `source` of the status is the plugin's main file. */
+  /** Adds a plugin that was loaded from the file `status.source`. */
   addModule(status: StatusTracker): Promise<void>;
-  /** A plugin that is a part of the program. Its files are not known. */
+  /** Adds a plugin that was passed as an object, so that its files are unknown. */
   addObject(status: StatusTracker): void;
 }
 
@@ -38,12 +38,13 @@ interface KnownPlugin {
 
 type Origin =
   | { readonly kind: "agent" }
-  /** It is one of these plugins. */
+  /** The error comes from one of the `suspects`. */
   | { readonly kind: "plugin"; readonly suspects: readonly StatusTracker[] }
   | { readonly kind: "unknown" };
 
 /** Installs the process-wide error handlers. */
 export function catchUncaught(runtime: Runtime): UncaughtErrors {
+  // This file's name as stack traces show it, which tells where the agent's files are.
   const [thisFile = ""] = stackFilesOf(new Error("here"));
   const plugins: KnownPlugin[] = [];
   const log = new ErrorLog(runtime.logger);
@@ -67,9 +68,13 @@ export function catchUncaught(runtime: Runtime): UncaughtErrors {
   }
 
   function blame(suspects: readonly StatusTracker[], error: unknown): void {
+    if (suspects.length === 1) {
+      suspects[0]?.reportError("left an error uncaught", error);
+      return;
+    }
+
     const names = suspects.map(({ name }) => name).join(" or ");
-    if (suspects.length === 1) suspects[0]?.reportError("left an error uncaught", error);
-    else log.write("Plugin left an error uncaught", { plugin: names }, error);
+    log.write("Plugin left an error uncaught", { plugin: names }, error);
   }
 
   Error.stackTraceLimit = Math.max(Error.stackTraceLimit, stackFramesMin);
@@ -87,26 +92,37 @@ export function catchUncaught(runtime: Runtime): UncaughtErrors {
 }
 
 /**
+ * Decides whose code caused an error. The first rule that matches applies.
+ *
  * In a bundle without a source map, the frames of a compiled-in plugin look like those of the
  * agent. Its errors then count as the agent's, because it is safer to exit.
  */
 function originOf(error: unknown, plugins: readonly KnownPlugin[], isOfAgent: (file: string) => boolean): Origin {
   const files = stackFilesOf(error);
-  const isThrownInAgent = files[0] !== undefined && isOfAgent(files[0]);
+
+  // A failed assertion is a bug in the agent, even if a plugin's call led to it.
+  const [innermostFile] = files;
+  const isThrownInAgent = innermostFile !== undefined && isOfAgent(innermostFile);
   if (isThrownInAgent && failedAssertion.test(Object(error).message)) return { kind: "agent" };
 
-  // A plugin may import a library of which the agent has a copy of its own.
+  // The error or a frame identifies one plugin. A frame in one of the agent's libraries is no
+  // evidence, because a plugin may import the same library.
   const isAgentLibrary = (file: string) => isOfAgent(file) && file.includes("node_modules");
   const otherFiles = files.filter((file) => !isAgentLibrary(file));
   const owner = ownerOfError(error) ?? ownerOfFiles(otherFiles, plugins);
   if (owner !== undefined) return { kind: "plugin", suspects: [owner] };
 
-  // The agent itself does not use the client.
-  const isOfSomePlugin = error instanceof ConsulError || !files.every(isOfAgent);
-  if (isOfSomePlugin) return { kind: "plugin", suspects: plugins.map(({ status }) => status) };
+  // Some plugin is involved, but it is not known which. The agent itself does not use the client.
+  const isClientError = error instanceof ConsulError;
+  const hasFrameOutsideAgent = files.some((file) => !isOfAgent(file));
+  if (isClientError || hasFrameOutsideAgent) return { kind: "plugin", suspects: plugins.map(({ status }) => status) };
 
   // A socket's error, or a value that is not an Error, has no frames.
-  if (files.length === 0 || isResultOfCall(error)) return { kind: "unknown" };
+  if (files.length === 0) return { kind: "unknown" };
+
+  // All frames are the agent's, but a plugin may have made the call and not awaited it.
+  if (isExpectedRejection(error)) return { kind: "unknown" };
+
   return { kind: "agent" };
 }
 
@@ -120,19 +136,21 @@ function ownerOfFiles(files: readonly string[], plugins: readonly KnownPlugin[])
 }
 
 /**
- * The agent creates these errors as the result of a call, which it or a plugin has not awaited. An
+ * Whether a call to the agent can reject with this error although the agent has no bug. An
  * AbortError is the reason of an aborted signal. A SyntaxError comes from `entry.json()`, where
  * Bun's tail calls can remove the plugin's frame.
  */
-function isResultOfCall(error: unknown): boolean {
+function isExpectedRejection(error: unknown): boolean {
   const { name } = Object(error);
   return error instanceof AgentError || name === "AbortError" || name === "SyntaxError";
 }
 
-/** A stack lists the bundle's chunks, which share a directory, or with source maps the sources. */
 function isAgentFile(file: string, thisFile: string): boolean {
-  if (!thisFile.endsWith(".ts")) return dirname(file) === dirname(thisFile);
+  // Without source maps, a stack trace lists the chunks of the bundle, which share one directory.
+  const listsChunks = !thisFile.endsWith(".ts");
+  if (listsChunks) return dirname(file) === dirname(thisFile);
 
+  // Otherwise it lists the source files.
   const root = thisFile.slice(0, thisFile.lastIndexOf("adapters"));
   return file.startsWith(root) && sourceDirectory.test(file.slice(root.length));
 }
@@ -140,8 +158,9 @@ function isAgentFile(file: string, thisFile: string): boolean {
 /** The files in the stack, innermost first, without the runtime's own. */
 export function stackFilesOf(error: unknown): readonly string[] {
   try {
-    const frames = ((error as Error).stack ?? "").matchAll(frameWithFile);
-    const files = Array.from(frames, ([, file = ""]) => (file.startsWith("file:") ? fileURLToPath(file) : file));
+    const stack = (error as Error).stack ?? "";
+    const locations = Array.from(stack.matchAll(frameWithFile), ([, location = ""]) => location);
+    const files = locations.map((location) => (location.startsWith("file:") ? fileURLToPath(location) : location));
     return files.filter((file) => !fileOfRuntime.test(file));
   } catch {
     return []; // a plugin may throw any value
