@@ -50,7 +50,7 @@ class RestartingListener {
   /** As it was asked for: only this says who may use a Unix socket. */
   #at: ListenTarget | undefined;
   #accepted = 0;
-  #acceptedAtLastLook = 0;
+  #acceptedAtLastPoll = 0;
   /** The connection that tries the listener. Its owner does not hear of it. */
   #trial: Socket | undefined;
   #timer: Timer | undefined;
@@ -74,14 +74,14 @@ class RestartingListener {
     });
     server.on("connection", () => {
       this.#accepted++;
-      if (this.#isQuiet) this.#lookAfter(busyInterval);
+      if (this.#isQuiet) this.#schedulePoll(busyInterval);
     });
     await listen(server, at);
     this.#server = server;
     this.#at = at;
     this.#local = listenTargetOf(server);
     if (this.#closed) await this.close();
-    else this.#lookAfter(quietInterval);
+    else this.#schedulePoll(quietInterval);
   }
 
   close(): Promise<void> {
@@ -96,17 +96,17 @@ class RestartingListener {
     else this.#accept(socket);
   }
 
-  #lookAfter(interval: Millis): void {
+  #schedulePoll(interval: Millis): void {
     this.#timer?.cancel();
     this.#isQuiet = interval === quietInterval;
-    this.#timer = this.#clock.after(interval, () => void this.#look());
+    this.#timer = this.#clock.after(interval, () => void this.#poll());
   }
 
-  async #look(): Promise<void> {
-    const isBusy = this.#accepted !== this.#acceptedAtLastLook;
+  async #poll(): Promise<void> {
+    const isBusy = this.#accepted !== this.#acceptedAtLastPoll;
     if (!isBusy && !(await this.#accepts())) await this.#replace();
-    this.#acceptedAtLastLook = this.#accepted;
-    if (!this.#closed) this.#lookAfter(isBusy ? busyInterval : quietInterval);
+    this.#acceptedAtLastPoll = this.#accepted;
+    if (!this.#closed) this.#schedulePoll(isBusy ? busyInterval : quietInterval);
   }
 
   /**

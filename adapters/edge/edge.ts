@@ -134,7 +134,7 @@ export class Consul {
     try {
       const token = httpTokenFromEnv(this.#variables);
       const url = new URL(request.url);
-      if (url.pathname.startsWith(`${rendezvousPath}/`)) return await this.#meet(request, token);
+      if (url.pathname.startsWith(`${rendezvousPath}/`)) return await this.#serveRendezvous(request, token);
       const given = readToken({ query: url.searchParams, header: (name) => request.headers.get(name) ?? undefined });
       if (await matchesHash(given ?? "", await hashOf(token))) return await this.#serve(request, url);
       // A browser cannot send the token when it loads a page. The UI's files contain no data, and
@@ -163,7 +163,7 @@ export class Consul {
     return Response.json({ AccessorID: "00000000-0000-0000-0000-000000000000", Description: "CONSUL_HTTP_TOKEN" });
   }
 
-  async #meet(request: Request, adminToken: string): Promise<Response> {
+  async #serveRendezvous(request: Request, adminToken: string): Promise<Response> {
     const storage = durableObjectStorage(this.#state.storage);
     // If this fails, the platform makes a new object, which tries again.
     this.#rendezvous ??= this.#state.blockConcurrencyWhile(() => createRendezvous({ storage, adminToken }));

@@ -126,10 +126,10 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
   const datagrams: Datagrams = {
     // The default of net.inet.udp.maxdgram.
     ...(process.platform === "darwin" && { payloadBytesMax: 9216 }),
-    bind: (at, receive, options) => resourceExhaustion.outlast(() => sockets.bind(at, receive, options), bindTimeout),
+    bind: (at, receive, options) => resourceExhaustion.retry(() => sockets.bind(at, receive, options), bindTimeout),
     joinGroup: (group, via, receive) => joinMulticastGroup(clock, group, via, receive),
     exchange: (to, payload, options) =>
-      resourceExhaustion.outlast(
+      resourceExhaustion.retry(
         (timeout) =>
           exchange({ clock, resolve: (name, cancel) => names().resolve(name, cancel) }, to, payload, { ...options, timeout }),
         options.timeout,
@@ -169,7 +169,7 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
       proxies: proxyFromEnvironment(host.env),
       connect: async (to, options) =>
         new SocketStream(
-          await resourceExhaustion.outlast(
+          await resourceExhaustion.retry(
             () => connectSocket(clock, names, to, options),
             options.waitMax,
             options.onResourceWait,

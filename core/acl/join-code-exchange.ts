@@ -33,7 +33,9 @@ export interface JoinGrant {
   /** From a rendezvous, like the token. */
   readonly infrastructure: string;
   readonly token: string;
-  /** The host names in a server's own `retry_join`. They outlast the addresses in `servers`. */
+  /**
+   * The host names in a server's own `retry_join`. They stay valid longer than those in `servers`.
+   */
   readonly hostNames?: readonly string[];
   /** From a server with ACLs. `agentToken` is "" unless the server has issued one. */
   readonly acl?: {

@@ -247,7 +247,7 @@ export class Agent implements AgentApi {
     });
     this.#joins = this.#createJoins();
     this.#joinWarnings = new WarningGroup(this.warnings);
-    this.#metrics = new AgentMetrics({ clock, metrics, host, version: this.version, look: () => this.#onSecond() });
+    this.#metrics = new AgentMetrics({ clock, metrics, host, version: this.version, onSample: () => this.#onSecond() });
     const { sections } = config;
     this.#plugins = new PluginHost({ plugins, runtime, logger, agent: this, hooks: this.hooks, sections, rpc, server, client });
   }

@@ -14,7 +14,7 @@ export interface AgentMetricsOptions {
   /** The release of Consul that the agent reports. */
   readonly version: string;
   /** Called each time, to measure everything else. */
-  readonly look: () => void;
+  readonly onSample: () => void;
 }
 
 export class AgentMetrics {
@@ -42,14 +42,14 @@ export class AgentMetrics {
   }
 
   #emit(): void {
-    const { host, look } = this.#options;
+    const { host, onSample } = this.#options;
     if (host !== undefined) {
       const { heapUsedBytes, residentBytes } = host.memory();
       this.#allocated.set(heapUsedBytes);
       this.#system.set(residentBytes);
     }
     this.#version.set(1);
-    look();
+    onSample();
   }
 }
 

@@ -2,7 +2,7 @@
  * Reads the stream of changes (core/catalog/model/changes.ts) from a store. Each read may reach
  * another server, and that server may be behind the reader.
  *
- *   read ──► news ─────────────────────────────────────────────► answer
+ *   read ──► changes ──────────────────────────────────────────► answer
  *     ├────► nothing new ──► wait ─────────────────────────────► answer, perhaps an empty one
  *     └────► server is behind the cursor ──► consistent read ──► still behind: the cursor is from
  *                                                                another cluster, so reset
@@ -79,11 +79,11 @@ export async function readChanges<Rendered extends object>(
     result = await readBatch(certain, { after: start });
     if (result.meta.index < start.index) return readBatch(certain, { resets: true });
   }
-  return wait === undefined || isNews(result, start) ? result : waitForChanges(reader, start, wait);
+  return wait === undefined || hasChanges(result, start) ? result : waitForChanges(reader, start, wait);
 }
 
 /** An index below the cursor means a reset, which is also reported. */
-function isNews({ meta }: CachedResult<object>, cursor: Cursor): boolean {
+function hasChanges({ meta }: CachedResult<object>, cursor: Cursor): boolean {
   return meta.index !== cursor.index || cursor.position !== undefined;
 }
 
@@ -132,7 +132,7 @@ export async function nextChanges<Rendered extends object>(
   while (!reader.cancel.aborted) {
     try {
       const result = await readChanges(reader, cursor);
-      if (isNews(result, cursor)) return result;
+      if (hasChanges(result, cursor)) return result;
       mayRetry = false;
       return await waitForChanges(reader, cursor, heartbeat);
     } catch (error) {

@@ -105,7 +105,7 @@ function toWriteOwner(holder: Holder, serviceId: string): Permission {
 
 function toTakeCheckId(holder: Holder, { id, serviceId }: Pick<CheckDefinition, "id" | "serviceId">): readonly Permission[] {
   const owner = maintenanceTargetOf(id);
-  // A check of another service would outlast the owner, and block the next service with that ID.
+  // A check of another service would outlive the owner, and block the next service with that ID.
   const ifForeign = sameName(owner ?? serviceId, serviceId) ? [] : [permissionForLocalNode(holder, "write")];
   if (holder.local.checks.has(id)) return [permissionForLocalCheck(holder, "write", id), ...ifForeign];
   return owner === undefined ? [] : [toWriteOwner(holder, owner), ...ifForeign];

@@ -175,7 +175,7 @@ export class DnsResolver {
     for (let attempt = 0; attempt < attempts; attempt++) {
       for (const server of servers) {
         if (cancel.aborted) return { server: undefined, reason: cancel.reason };
-        // A lookup can outlast the check that began it, so it needs a descriptor of its own.
+        // A lookup can outlive the check that began it, so it needs a descriptor of its own.
         const release = takeDescriptors(this.#dependencies.streams, `lookups at ${formatAddress(server)}`, 1);
         if (release === undefined)
           return { server: undefined, reason: new AgentError("exhausted", { message: "too many open files" }) };

@@ -56,7 +56,7 @@ const unprovenTurn: Millis = 5000;
 
 /**
  * The other side sends a ping now and then (link.ts). After this long without any frame its
- * connection is dead, and the news of its end was lost.
+ * connection is dead, and the packet that closed it was lost.
  */
 const silenceMax: Millis = 6 * pingInterval;
 

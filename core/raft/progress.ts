@@ -71,7 +71,9 @@ export class Progress {
     this.#bytesInFlight += bytes;
   }
 
-  /** Notes that everything up to `index` is durable on the follower. True when that is news. */
+  /**
+   * Notes that everything up to `index` is durable on the follower. True if that was not known yet.
+   */
   acknowledged(index: LogIndex): boolean {
     this.arrived(index);
     if (index <= this.match) return false;

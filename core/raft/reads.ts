@@ -37,7 +37,7 @@ const roundsPerTimeoutMin = 8;
  * proves nothing any more.
  */
 const roundTimesMax = 64;
-/** A leader outlasts one long pause in this many heartbeat timeouts, by default a minute. */
+/** A leader survives one long pause in this many heartbeat timeouts, by default a minute. */
 const timeoutsBetweenPauses = 12;
 /** A pause within this many heartbeat timeouts after the election began with the term. */
 const earlyTimeouts = 5;

@@ -280,11 +280,11 @@ export function onAppendReply(raft: RaftState, reply: AppendReply): void {
   }
   if (reply.index > raft.log.last) return; // no correct follower acknowledges more than there is
   if (reply.cannotWrite) progress.arrived(reply.index);
-  const news = reply.cannotWrite === undefined && progress.acknowledged(reply.index);
+  const hasAdvanced = reply.cannotWrite === undefined && progress.acknowledged(reply.index);
   progress.waiting = false;
   if (progress.state === "probe" || (progress.state === "snapshot" && progress.held >= raft.log.purged && progress.held > 0))
     progress.becomeReplicate();
-  if (!news) return;
+  if (!hasAdvanced) return;
   advanceCommit(raft);
   sendTimeoutNowIfReady(raft);
 }

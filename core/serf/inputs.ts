@@ -23,7 +23,7 @@ export type SerfInput =
   | { readonly kind: "userEvent"; readonly name: string; readonly payload: Bytes; readonly coalesce: boolean }
   /** Sends a message to some members, which do not pass it on. It may be lost or arrive twice. */
   | { readonly kind: "direct"; readonly to: readonly Member[]; readonly payload: Bytes }
-  /** Given after a join, so that nobody takes an older leave intent of this member for news. */
+  /** Sent after a join, so that the others ignore an older leave intent of this member. */
   | { readonly kind: "joinIntent" }
   /** The first step of leaving. */
   | { readonly kind: "leaveIntent" }

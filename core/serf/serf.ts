@@ -93,7 +93,7 @@ export class SerfMachine implements GossipMachine {
     /** See SwimMachine. */
     readonly known?: readonly PushNodeState[];
     readonly rosters?: SharedMemberRosters;
-    /** Lamport times from before a restart. Anything seen until then is not news now. */
+    /** Lamport times from before a restart. Older messages count as already seen. */
     readonly resume?: { readonly clock: number; readonly eventClock: number; readonly queryClock: number };
     /** For metrics. Called within a step, so it must not step the machine. */
     readonly measured?: (what: SwimMetricKind | SerfMetricKind, value: number) => void;
@@ -507,8 +507,8 @@ export class SerfMachine implements GossipMachine {
     // Somebody who did not know that it is back has announced its leaving. Tell everyone that it is
     // here.
     if (needsRefutation) this.#announceJoin();
-    // After a join, earlier events are not news for this agent's listeners. After this member was
-    // only cut off, they are.
+    // After a join, earlier events are not delivered to this agent's listeners. After this member
+    // was only cut off, they are.
     if (joining) this.#eventRing.ignoreBefore(Math.min(state.eventTime, this.#eventClock.time));
     for (const slot of state.events) {
       for (const { name, payload } of slot?.events ?? []) {

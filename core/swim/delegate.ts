@@ -29,7 +29,7 @@ export interface SwimDelegate {
   broadcasts(overhead: number, bytesMax: number): readonly Bytes[];
   /** This layer's state for a push-pull exchange. */
   localState(join: boolean): Bytes;
-  /** `joining`: this member has asked to join, so what happened before is not news to it. */
+  /** `joining`: this member has asked to join, so it ignores earlier events. */
   mergeState(state: Bytes, joining: boolean): void;
   /** Why `claims` may not be merged; undefined when they may. Called for joins only. */
   refuseMerge(claims: readonly PushNodeState[]): string | undefined;

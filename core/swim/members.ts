@@ -131,7 +131,7 @@ export class MemberTable {
    * died before `deadBefore` are forgotten and the order is shuffled.
    */
   nextToProbe(deadBefore: Millis, eligible: (member: MemberState) => boolean): MemberState | undefined {
-    for (let looked = 0; looked <= this.size; looked++) {
+    for (let visited = 0; visited <= this.size; visited++) {
       if (this.#probeAt >= this.size) {
         this.#forgetDead(deadBefore);
         this.#order.set(shuffle(this.#random, [...this.#order.subarray(0, this.size)]));

@@ -6,7 +6,7 @@
  *                        ┌──────────────── SwimMachine ────────────────┐
  *    datagrams ─────────►│ probe.ts       ping, indirect ping, nack    │──► takePackets
  *    remote state ──────►│ membership.ts  alive, suspect, dead, refute │──► takeStreamRequests
- *    wake ──────────────►│ gossip-queue   news added to every packet   │──► SwimDelegate (Serf)
+ *    wake ──────────────►│ gossip-queue   updates added to packets     │──► SwimDelegate (Serf)
  *                        └─────────────────────────────────────────────┘
  *
  * A member is alive, then suspected, then dead; or it has left, if it said so itself. Only the
@@ -234,12 +234,12 @@ export class SwimMachine implements GossipMachine {
   }
 
   /**
-   * Gossip is a reason to wake up only when there is news and somebody to tell. It is then due at
-   * once, if the last round is long past.
+   * Gossip is a reason to wake up only when there are broadcasts and other members. It is then due
+   * at once, if the last round is long past.
    */
   get wakeAt(): Millis {
-    const hasNews = this.#table.size > 1 && (this.#queue.length > 0 || this.#delegate.hasBroadcasts());
-    return Math.min(this.#deadline, hasNews ? this.#gossipAt : Number.POSITIVE_INFINITY);
+    const hasGossip = this.#table.size > 1 && (this.#queue.length > 0 || this.#delegate.hasBroadcasts());
+    return Math.min(this.#deadline, hasGossip ? this.#gossipAt : Number.POSITIVE_INFINITY);
   }
 
   /**
@@ -379,8 +379,8 @@ export class SwimMachine implements GossipMachine {
     this.#membership.wake(now);
     this.#probe.wake(now);
     if (now >= this.#gossipAt) {
-      // Each member keeps its own rhythm. If news synchronized the members as it spread, the next
-      // news would spread more slowly.
+      // Each member keeps its own rhythm. If a broadcast synchronized the members as it spread, the
+      // next one would spread more slowly.
       const { gossipInterval } = this.#config;
       this.#gossipAt += gossipInterval * (Math.floor((now - this.#gossipAt) / gossipInterval) + 1);
       this.#gossip(now);

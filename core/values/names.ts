@@ -25,7 +25,7 @@ const beyondAscii = /[\u0080-\uffff]/;
  * and a prefix stays a prefix. Half a surrogate pair becomes U+FFFD, as it does in UTF-8.
  */
 export function foldCase(name: string): string {
-  // Most names need no change, and one look at them is quicker than the platform's calls.
+  // Most names need no change, and one scan of them is quicker than the platform's calls.
   for (let at = 0; at < name.length; at++) {
     const code = name.charCodeAt(at);
     if (code > 0x7f || (code >= 0x41 && code <= 0x5a)) return beyondAscii.test(name) ? foldedUnicode(name) : name.toLowerCase();

@@ -35,17 +35,17 @@ const redirectsMax = 10;
 /** Resolves with the reason if the handler has failed. It has no URL, as one may be a secret. */
 export async function runHandler(
   handler: WatchHandler,
-  news: WatchUpdate,
+  update: WatchUpdate,
   ports: HandlerDependencies,
   cancel: Cancel,
 ): Promise<string | undefined> {
   switch (handler.kind) {
     case "program":
-      return runProgram(handler.argv, handler.argv[0] ?? "", news, ports, cancel);
+      return runProgram(handler.argv, handler.argv[0] ?? "", update, ports, cancel);
     case "script":
-      return runProgram({ line: handler.script, shell: "user" }, programOf(handler.script), news, ports, cancel);
+      return runProgram({ line: handler.script, shell: "user" }, programOf(handler.script), update, ports, cancel);
     case "http":
-      return sendNews(handler.request, news, ports, cancel);
+      return sendUpdate(handler.request, update, ports, cancel);
     default:
       return unreachable(handler);
   }
@@ -101,7 +101,7 @@ function errorOf(result: ProcessResult): string | undefined {
   }
 }
 
-async function sendNews(
+async function sendUpdate(
   request: HttpHandlerConfig,
   { index, shown }: WatchUpdate,
   { httpClient, logger }: HandlerDependencies,

@@ -20,10 +20,10 @@ export interface WatchQuery {
   readonly show: (result: ExactJson | undefined) => ExactJson;
   /**
    * Returns the part of the content that is newer than the index `seen`. Only event watches set
-   * this. Their index is a hash, not a counter: any other index means news, and a smaller one does
-   * not mean that the state was restored.
+   * this. Their index is a hash, not a counter: any other index means new events, and a smaller one
+   * does not mean that the state was restored.
    */
-  readonly newsSince?: (shown: ExactJson, seen: bigint) => ExactJson;
+  readonly contentSince?: (shown: ExactJson, seen: bigint) => ExactJson;
   /** Each answer holds only the changes since the index, so the index must never be given up. */
   readonly isStream?: boolean;
   /** The answer has no index. The next query waits for a change of its ContentHash. */
@@ -70,7 +70,7 @@ export function watchQuery(type: string, parameters: WatchParameters): WatchQuer
     case "event": {
       const name = parameters.text("name");
       const query = name === "" ? {} : { name };
-      return { path: "/v1/event/list", query, show: watchOutputConverters.events, newsSince: eventsSince };
+      return { path: "/v1/event/list", query, show: watchOutputConverters.events, contentSince: eventsSince };
     }
     case "changes":
       return { path: "/v1/changes", query: changesQuery(parameters), show: (result) => result ?? [], isStream: true };

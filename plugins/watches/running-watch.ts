@@ -61,7 +61,7 @@ export class RunningWatch {
   async #run(): Promise<void> {
     const { definition, clock, handlers, logger, warnings, name } = this.#options;
     const described = `The ${definition.type} watch ${name}`;
-    const news = watchUpdates({
+    const updates = watchUpdates({
       watch: definition.watch,
       send: (query) => this.#send(query),
       clock,
@@ -72,7 +72,7 @@ export class RunningWatch {
       },
       onResponse: () => warnings.clear(watchFailing, name),
     });
-    for await (const each of news) {
+    for await (const each of updates) {
       const failure = await runHandler(definition.handler, each, handlers, this.#calling);
       // After a reload, another watch has this name.
       if (this.#cancelRequests.aborted) continue;

@@ -100,8 +100,8 @@ export async function* watchUpdates(options: WatchUpdatesOptions): AsyncGenerato
       if (seen === 0n || (Array.isArray(update.shown) && update.shown.length > 0)) yield update;
       continue;
     }
-    index = watch.newsSince === undefined && update.index < index ? 0n : update.index;
-    const shown = watch.newsSince?.(update.shown, seen) ?? update.shown;
+    index = watch.contentSince === undefined && update.index < index ? 0n : update.index;
+    const shown = watch.contentSince?.(update.shown, seen) ?? update.shown;
     const content = jsonInInsertionOrder(shown);
     if (content === last) continue;
     last = content;

@@ -371,7 +371,7 @@ class Swarm {
       one.lastSeen.set(id, latest);
       other.lastSeen.set(id, latest);
     }
-    for (const server of [one, other]) server.plan(0, () => server.bootstrap?.look());
+    for (const server of [one, other]) server.plan(0, () => server.bootstrap?.poll());
   }
 
   /** Groups decide, replicate their data, and add the servers that they see. */

@@ -34,7 +34,7 @@ export function createLeader({ clock, catalog, write, members = () => [], announ
   readonly leader: Leader;
   readonly sessions: SessionExpiry;
 } {
-  const idle = { start() {}, look() {}, stop() {}, onLeaving() {} };
+  const idle = { start() {}, poll() {}, stop() {}, onLeaving() {} };
   const given = {
     metrics: noMetrics,
     clock,

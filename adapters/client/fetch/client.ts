@@ -102,7 +102,7 @@ export function assembleClient<OwnSender extends Sender>(
 
   async function close(): Promise<void> {
     await basicClient.close();
-    // A call that has outlasted the watches may have left an idle connection.
+    // A call that has ended after the watches may have left an idle connection.
     watches.checkIdle();
   }
 

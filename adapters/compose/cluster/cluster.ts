@@ -18,7 +18,7 @@ import { MemoryNetwork, memoryNetworkPortNumbers } from "./network.ts";
 /** Each member joins all others, so that all know each other at once. */
 const membersMax = 50;
 const leaderWaitMax: Millis = 30_000;
-const leaderLookInterval: Millis = 5;
+const leaderPollInterval: Millis = 5;
 
 /** An agent without a data directory would store neither its ID nor its services. */
 const dataDir = "(memory)";
@@ -253,7 +253,7 @@ async function leaderOf({ clock, running }: ClusterContext): Promise<ClusterMemb
   };
   while (running.size > 0 && clock.monotonic() < deadline) {
     for (const member of running) if (isLeader(member) && !pending.has(member)) void probe(member);
-    await new Promise<void>((resolve) => void clock.after(leaderLookInterval, resolve));
+    await new Promise<void>((resolve) => void clock.after(leaderPollInterval, resolve));
     if (proven !== undefined) return proven;
   }
   throw new AgentError("timeout", { message: "The cluster has no leader. Most of its servers must run and reach each other" });

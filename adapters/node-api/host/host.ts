@@ -33,7 +33,7 @@ export function createHost(clock: Clock, resourceExhaustion: ExhaustionRetrier, 
   /** If the system has no free descriptor, opening the file is retried shortly. */
   const inGoWords = <Result>(verb: string, path: PathLike, act: () => Promise<Result>): Promise<Result> =>
     wordedLikeGo(verb, path, () =>
-      resourceExhaustion.outlastForFile(verb === "rename" || verb === "remove" ? "change" : "open", act),
+      resourceExhaustion.retryForFile(verb === "rename" || verb === "remove" ? "change" : "open", act),
     );
   return {
     platform: process.platform,

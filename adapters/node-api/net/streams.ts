@@ -32,7 +32,7 @@ const evicted = new AgentError("connection-closed", { message: "too little memor
 export function createStreams({ clock, names, admission, resourceExhaustion, open = openListener }: StreamsOptions): Streams {
   const connect = async (to: DialTarget, options: Parameters<Streams["connect"]>[1]): Promise<SocketStream> =>
     new SocketStream(
-      await resourceExhaustion.outlast(
+      await resourceExhaustion.retry(
         (left) => connectSocket(clock, names, to, { ...options, timeout: left }),
         options.timeout,
         options.onResourceWait,

@@ -80,14 +80,14 @@ export class OutputReader {
  * After a command has ended, waits until its output ends too, or is quiet between two polls. Then
  * only programs that it has left behind can still write. The command's own output is read
  * completely, even if this process was paused or the receiver is slow, because the system is asked
- * for more between two polls. When `isImpatient` returns true, the next poll ends the wait.
+ * for more between two polls. When `shouldStopWaiting` returns true, the next poll ends the wait.
  */
-export function waitForOutput(clock: Clock, readers: readonly OutputReader[], isImpatient: () => boolean): Promise<void> {
+export function waitForOutput(clock: Clock, readers: readonly OutputReader[], shouldStopWaiting: () => boolean): Promise<void> {
   return new Promise((resolve) => {
     const poll = (isFirst: boolean): void => {
       const progress = readers.map((reader) => reader.takeProgress());
       const isQuiet = !isFirst && !progress.includes(true);
-      if (isQuiet || isImpatient()) resolve();
+      if (isQuiet || shouldStopWaiting()) resolve();
       else timer = clock.after(pollInterval, () => poll(false));
     };
     let timer = clock.after(pollInterval, () => poll(true));

@@ -49,7 +49,7 @@ async function runWithRetries(
     return result;
   };
   try {
-    return await resourceExhaustion.outlast(attempt, command.timeout, command.onResourceWait);
+    return await resourceExhaustion.retry(attempt, command.timeout, command.onResourceWait);
   } catch (error) {
     return { kind: "failed", error: processStartError(programOf(command.argv), error) };
   }
@@ -91,8 +91,8 @@ async function run({ clock, leftovers }: Shared, command: ProcessCommand, cancel
   const leavesPrograms = mayLeavePrograms && killedFor === undefined;
   if (leavesPrograms) release();
   // A program that has left the process group is not killed with it, and could write for ever.
-  const isImpatient = (): boolean => leavesPrograms || killedFor !== undefined;
-  await waitForOutput(clock, readers, isImpatient);
+  const shouldStopWaiting = (): boolean => leavesPrograms || killedFor !== undefined;
+  await waitForOutput(clock, readers, shouldStopWaiting);
   release();
 
   const hasSurvivors = killedFor === "timeout" && readers.some((reader) => reader.isOpen);

@@ -51,14 +51,14 @@ export function retryingFileSystem(fileSystem: FileSystem, resourceExhaustion: E
     call: (...args: Args) => Promise<Result>,
     use: "open" | "change" = "open",
   ) => {
-    return (...args: Args) => resourceExhaustion.outlastForFile(use, () => call.apply(fileSystem, args));
+    return (...args: Args) => resourceExhaustion.retryForFile(use, () => call.apply(fileSystem, args));
   };
   return {
     mkdir: retrying(fileSystem.mkdir) as FileSystem["mkdir"],
     // A lock that is already held is a result that the caller needs at once, so it is not retried.
     open: (path, flags, mode) =>
       Number(flags) & windowsLockFlag
-        ? resourceExhaustion.outlast(() => fileSystem.open(path, flags, mode))
+        ? resourceExhaustion.retry(() => fileSystem.open(path, flags, mode))
         : retrying(fileSystem.open)(path, flags, mode),
     readdir: retrying(fileSystem.readdir) as unknown as FileSystem["readdir"],
     readSmall: retrying(fileSystem.readSmall),

@@ -8,15 +8,15 @@ import type { ExhaustionRetrier } from "../system/resource-exhaustion.ts";
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
 
 export function createFileWatchOfDisk(clock: Clock, resourceExhaustion: ExhaustionRetrier): FileWatch {
-  return createPollingFileWatch(clock, (path) => look(path, resourceExhaustion));
+  return createPollingFileWatch(clock, (path) => fingerprintOf(path, resourceExhaustion));
 }
 
 /** Identity, size and times of the file, or of each file in the directory. */
-async function look(path: string, resourceExhaustion: ExhaustionRetrier): Promise<string> {
+async function fingerprintOf(path: string, resourceExhaustion: ExhaustionRetrier): Promise<string> {
   const own = await mark(path);
   if (own !== "directory") return own;
   // Opening the directory takes a file descriptor. Without one, it would seem to be empty.
-  const names = await resourceExhaustion.outlast(() => fs().promises.readdir(path)).catch(() => []);
+  const names = await resourceExhaustion.retry(() => fs().promises.readdir(path)).catch(() => []);
   const marks = await Promise.all(names.sort().map((name) => mark(`${path}/${name}`)));
   return names.map((name, at) => `${name} ${marks[at]}`).join("\n");
 }

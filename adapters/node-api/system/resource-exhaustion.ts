@@ -47,7 +47,7 @@ export class ExhaustionRetrier {
    * Calls `act`, and retries while it fails for lack of resources, for up to `timeout` or a minute.
    * `act` receives the remaining time. Rejects with its last error. Calls `onWait` before a pause.
    */
-  async outlast<Result>(
+  async retry<Result>(
     act: (left: Millis) => Promise<Result>,
     timeout: Millis = retryTimeout,
     onWait?: () => void,
@@ -68,13 +68,13 @@ export class ExhaustionRetrier {
     }
   }
 
-  /** Like `outlast`. On Windows it also waits while the file is open in another program. */
-  async outlastForFile<Result>(use: keyof typeof sharingCodes, act: () => Promise<Result>): Promise<Result> {
+  /** Like `retry`. On Windows it also waits while the file is open in another program. */
+  async retryForFile<Result>(use: keyof typeof sharingCodes, act: () => Promise<Result>): Promise<Result> {
     const deadline = this.#clock.monotonic() + sharingTimeout;
     for (let retries = 0; ; retries++) {
       const pause = backoffDelay({ min: firstPause, max: longestPause }, retries);
       try {
-        return await this.outlast(act);
+        return await this.retry(act);
       } catch (error) {
         if (process.platform !== "win32" || !sharingCodes[use].includes(errnoOf(error) ?? "")) throw error;
         if (this.#clock.monotonic() + pause >= deadline) throw error;

@@ -4,7 +4,9 @@ import type { AuditEvent } from "../../../core/types/audit.ts";
 import { callback } from "../../../core/values/rules.ts";
 import type { PluginScope } from "../support/scope.ts";
 
-/** The sink outlasts the plugin's `stop`, because a leaving agent still serves requests. */
+/**
+ * The sink stays active after the plugin's `stop`, because a leaving agent still serves requests.
+ */
 export function addAuditSink({ internals, status }: PluginScope, sink: (event: AuditEvent) => unknown): void {
   callback(sink, "addAuditSink: the sink");
 

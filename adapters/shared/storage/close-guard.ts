@@ -16,7 +16,7 @@ export function withCloseGuard(storage: Storage): Storage {
     return (...args: Args): Promise<Result> => (isClosed ? Promise.reject(closedError()) : write(...args));
   }
 
-  /** Saving a snapshot can outlast the time limit of a shutdown. */
+  /** Saving a snapshot can exceed the time limit of a shutdown. */
   async function* whileOpen(content: AsyncIterable<Bytes>): AsyncGenerator<Bytes> {
     for await (const piece of content) {
       if (isClosed) break;

@@ -153,7 +153,7 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   async #check(name: string): Promise<SnapshotMeta> {
-    const reader = await SnapshotReader.open(this.#options.directory, name, "looked at");
+    const reader = await SnapshotReader.open(this.#options.directory, name, "inspected");
     try {
       let size = 0;
       for (let content = await reader.next(); content !== undefined; content = await reader.next()) size += content.length;
@@ -277,7 +277,7 @@ class SnapshotReader {
  * Whether the caller keeps a frame after it has requested the next one. If not, all frames are read
  * into the same buffer, because allocating costs more than reading.
  */
-type ContentUse = "looked at" | "kept";
+type ContentUse = "inspected" | "kept";
 
 /** Reads a file frame by frame. */
 class FrameFile {

@@ -90,7 +90,7 @@ export class RemoteResolver implements Resolver {
     this.#callers = new CallerFactory(options);
     this.#hits = options.metrics.counter("acl.token.cache_hit");
     this.#misses = options.metrics.counter("acl.token.cache_miss");
-    // An idle token must outlast an outage of the servers, even if it was used only once. So A1in
+    // An idle token must survive an outage of the servers, even if it was used only once. So A1in
     // is half of the cache, and four times as large as the whole cache of Consul's client agents.
     const retention = { budget: options.cacheBudget, idleMax: Number.POSITIVE_INFINITY };
     this.#known = new TokenSecretCache(options.crypto, knownMax, { ...retention, entryBytes: 4096, newEntriesMax: knownMax / 2 });

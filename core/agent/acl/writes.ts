@@ -50,7 +50,8 @@ export class AclWrites {
    *
    * The first attempt at a registration of the caller's own names looks no row up, which would be
    * half of the cost of ACL enforcement. The state machine looks at these rows anyway, and refuses
-   * the command as outdated if one is another's. The second attempt then looks, and decides.
+   * the command as outdated if one is another's. The second attempt then reads the rows, and
+   * decides.
    */
   write(caller: Caller, command: Command, options: WriteOptions, isFirst: boolean): CommandResult | Promise<CommandResult> {
     if (command.kind === "txn") return this.#transact(caller, command, options);

@@ -74,7 +74,7 @@ import { type BootstrapNack, Proposal, type ProposalResult, type SendBootstrapMe
 import { type AttemptEnrollment, type BootstrapRecord, createRecordStore, emptyRecord, type RecordStore } from "./record.ts";
 import { type BootstrapDecision, decideBootstrap } from "./set.ts";
 
-const lookInterval: Millis = 1000;
+const pollInterval: Millis = 1000;
 const againAfter: Millis = 100;
 /**
  * The first request is sent before connections exist, so the retry delay starts short and doubles.
@@ -192,7 +192,7 @@ export class Bootstrap {
     this.#mayBootstrap = config.bootstrapExpect > 1 && !hasData;
     if (config.bootstrapExpect > 1 && hasData) logger.log("info", "Raft data found, disabling bootstrap mode");
     this.#extendTimeout();
-    this.look();
+    this.poll();
   }
 
   /** The servers of the bootstrap attempt in which this one is enrolled. */
@@ -212,7 +212,7 @@ export class Bootstrap {
   }
 
   /** Decides what to do next. Call it when members have changed. */
-  look(): void {
+  poll(): void {
     if (this.#state !== "running" || this.#isExchanging) return;
     if (this.#options.raft.hasData) {
       this.#mayBootstrap = false;
@@ -224,7 +224,7 @@ export class Bootstrap {
     if (enrollment === undefined) {
       if (!this.#mayBootstrap || this.#record.claimed.length > 0) return;
       const pause = this.#refused.until - this.#options.clock.monotonic();
-      if (decision.kind !== "propose") this.#arm(lookInterval);
+      if (decision.kind !== "propose") this.#arm(pollInterval);
       else if (pause > 0 && sameServers(decision.servers, this.#refused.servers)) this.#arm(pause);
       else void this.#converse(() => this.#begin(decision.servers)); // writes errors to the log
       return;
@@ -302,7 +302,7 @@ export class Bootstrap {
 
   async #converse(talk: () => Promise<Millis>): Promise<void> {
     this.#isExchanging = true;
-    let pause = lookInterval;
+    let pause = pollInterval;
     try {
       pause = await talk();
     } catch (error) {
@@ -310,7 +310,7 @@ export class Bootstrap {
     }
     this.#isExchanging = false;
     if (this.#state !== "running") return;
-    if (pause === 0) this.look();
+    if (pause === 0) this.poll();
     else this.#arm(pause);
   }
 
@@ -373,12 +373,12 @@ export class Bootstrap {
     }
     if (conclusion.outcome === "void") return this.#voided(attempt, conclusion.nack);
     this.#rejections = 0;
-    if (this.#state !== "running" || this.#options.raft.hasData) return lookInterval;
+    if (this.#state !== "running" || this.#options.raft.hasData) return pollInterval;
     logger.log("info", "Found expected number of peers, attempting bootstrap", {
       peers: attempt.servers.map((server) => server.address).join(","),
     });
     this.#options.raft.bootstrap(attempt.servers);
-    return lookInterval;
+    return pollInterval;
   }
 
   /** Leaves a void attempt, and tells the others. Returns the delay before the next one. */
@@ -469,7 +469,7 @@ export class Bootstrap {
     this.#roundHeard = 0;
     this.#extendTimeout();
     this.#onEnrolled();
-    if (!this.#isExchanging) this.#arm(lookInterval);
+    if (!this.#isExchanging) this.#arm(pollInterval);
   }
 
   #extendTimeout(): void {
@@ -487,6 +487,6 @@ export class Bootstrap {
 
   #arm(delay: Millis): void {
     this.#timer?.cancel();
-    if (this.#state === "running") this.#timer = this.#options.clock.after(delay, () => this.look());
+    if (this.#state === "running") this.#timer = this.#options.clock.after(delay, () => this.poll());
   }
 }

@@ -104,7 +104,7 @@ export class AgentCache implements CacheApi {
     options: CacheFetchOptions,
     load: () => Promise<Value>,
   ): Promise<{ readonly value: Value } & CacheMeta> {
-    // No watch tells that the token has lost a permission, so each request looks.
+    // No watch reports that the token has lost a permission, so each request checks.
     const { authorizer } = await this.#options.acl.resolve(options.token);
     const secret = copyOfText(this.#secretOf(options.token));
     return this.#counted(await this.#fetched.fetch(secret, `${authorizer.id}\n${key}`, options, () => this.#load(load)));

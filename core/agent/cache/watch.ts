@@ -76,7 +76,7 @@ export async function watch<Kind extends QueryKind, Rendered extends object>(
   }
 }
 
-/** A lower index is news after a restore, but a server without a leader is merely behind. */
+/** A lower index is valid after a restore, but a server without a leader is merely behind. */
 function unlessBehind<Rendered extends object>(cached: CachedResult<Rendered>, seen: LogIndex): CachedResult<Rendered> {
   if (cached.meta.index >= seen || cached.meta.knownLeader) return cached;
   throw noLeader();

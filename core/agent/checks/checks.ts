@@ -14,7 +14,7 @@
  *   plan.ts     the schedule of a definition      driver.ts    doing the machine's I/O
  *   one run:    runs.ts  HTTP, TCP, script        connections.ts  TLS, UDP, gRPC, HTTP/2
  *               plugin-types.ts  those of plugins  alias.ts
- *   persisted-status.ts   what outlasts the agent, where the runtime has alarms
+ *   persisted-status.ts   what survives a restart, where the runtime has alarms
  *   session-checks.ts     the checks that must keep their whole TTL there
  *
  * Invariants: a check never has two runs at a time. Only the file descriptors limit the number of

@@ -79,7 +79,7 @@ export class ServerList {
    * longer matters.
    */
   #arrivals = 0;
-  #looking: Promise<void> | undefined;
+  #rebalancing: Promise<void> | undefined;
   #leader: { readonly server: KnownServer; respondedAt: Millis } | undefined;
   #lookedUpAt: Millis = 0;
   #window = { endsAt: Number.NEGATIVE_INFINITY, writes: 0 };
@@ -187,7 +187,7 @@ export class ServerList {
     if (this.#verifying.has(server)) return;
     this.#verifying.add(server);
     // The server probably stops soon, so calls should move to one that answers.
-    if (this.#servers[0] === server && this.#named.size > 0) void this.look();
+    if (this.#servers[0] === server && this.#named.size > 0) void this.rebalance();
     const isDue = (): boolean => !this.#stopping.aborted && !this.#named.has(keyOf(server)) && this.#servers.includes(server);
     while (isDue() && (await ping(server))) await pause(clock, verifyInterval, this.#stopping);
     this.#verifying.delete(server);
@@ -224,12 +224,12 @@ export class ServerList {
    * Looks for a server that answers, and puts it first. Callers share a search that is already
    * running. The server named `suspect` is asked last, like those that gossip no longer names.
    */
-  look(suspect?: string): Promise<void> {
-    this.#looking ??= this.#rebalance(suspect).then(() => {
-      this.#looking = undefined;
+  rebalance(suspect?: string): Promise<void> {
+    this.#rebalancing ??= this.#findServer(suspect).then(() => {
+      this.#rebalancing = undefined;
       if (!this.#stopping.aborted) this.#arm();
     });
-    return this.#looking;
+    return this.#rebalancing;
   }
 
   stop(): void {
@@ -242,10 +242,10 @@ export class ServerList {
     const staggered = rebalanceInterval + randomBetween(random, 0, rebalanceStagger);
     const paced = (clusterSize() * 1000) / (connectionsPerSecondPerServer * Math.max(1, this.#servers.length));
     this.#timer?.cancel();
-    this.#timer = clock.after(this.#offline ? offlineInterval : Math.max(staggered, paced), () => void this.look());
+    this.#timer = clock.after(this.#offline ? offlineInterval : Math.max(staggered, paced), () => void this.rebalance());
   }
 
-  async #rebalance(suspect: string | undefined): Promise<void> {
+  async #findServer(suspect: string | undefined): Promise<void> {
     if (this.#servers.length === 0) return;
     const before = this.#arrivals;
     const isLast = (server: KnownServer): boolean => server.name === suspect || !this.#named.has(keyOf(server));

@@ -268,7 +268,7 @@ export class ClientRpcStack {
    * connection that is cut off would wait for up to a minute.
    */
   failed(name: string): void {
-    void this.#servers.look(name).then(() => {
+    void this.#servers.rebalance(name).then(() => {
       if (this.#servers.offline) this.#client.disconnect();
     });
   }

@@ -171,7 +171,7 @@ export class StaleViews {
     const instances = result as readonly CheckServiceNode[];
     const datacenter = this.#remote(options.datacenter);
     const known = this.#byService.get(keyOf(token, datacenter, query))?.get(tagsOf(query));
-    // A lower index is news after a restore, but a server without a leader is merely behind.
+    // A lower index is valid after a restore, but a server without a leader is merely behind.
     if (known !== undefined && meta.index < known.view.index && !meta.knownLeader) return;
     if (known?.view.index === meta.index && known.view.size === instances.length) {
       known.contactAt = this.#options.clock.monotonic();

@@ -5,7 +5,8 @@
  *   any agent ──Warnings.List──► a server ──Warnings.Own──► each other server, for the causes
  *
  * Nothing is gossiped, and nothing is written to Raft. A member tag would reach every agent, but
- * each change of it costs every member a dozen packets, and competes with the news of failures.
+ * each change of it costs every member a dozen packets, and competes with the gossip about
+ * failures.
  *
  * Invariants: a cause leaves its agent only for a token with `agent:read` · agents of Consul and of
  * earlier releases get no report and no call.

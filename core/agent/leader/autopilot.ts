@@ -150,7 +150,7 @@ export function removableDeadServers(view: Omit<AutopilotInput, "now" | "healthy
   return { failed, unknown, keep };
 }
 
-const lookInterval: Millis = 1000;
+const pollInterval: Millis = 1000;
 /**
  * How long a live server is not added again after an operator has removed it. Consul 1.8 adds it
  * again with its next full pass.
@@ -204,7 +204,7 @@ export class Autopilot {
   readonly #pendingRequests = new Map<NodeId, Promise<readonly NodeId[] | undefined>>();
   #leading = false;
   #isLeaving = false;
-  #looking: Promise<void> | undefined;
+  #polling: Promise<void> | undefined;
   #timer: Timer | undefined;
   #cleanupAt: Millis = 0;
   /** The last index of the log at the end of the previous round. */
@@ -226,7 +226,7 @@ export class Autopilot {
     this.#unknownBefore = new Set();
     this.#indexBefore = this.#options.raft.lastIndex;
     this.#cleanupAt = this.#options.clock.monotonic() + cleanupInterval;
-    this.look();
+    this.poll();
   }
 
   stop(): void {
@@ -244,17 +244,17 @@ export class Autopilot {
   }
 
   /** Decides what to do next. Call it when members have changed. */
-  look(): void {
-    if (!this.#leading || this.#looking !== undefined) return;
+  poll(): void {
+    if (!this.#leading || this.#polling !== undefined) return;
     this.#timer?.cancel();
-    this.#looking = this.#look()
+    this.#polling = this.#reconcile()
       .catch((error: unknown) =>
         this.#options.logger.log("debug", "autopilot failed to reconcile the servers", { error: messageOf(error) }),
       )
       .then(() => {
-        this.#looking = undefined;
+        this.#polling = undefined;
         this.#indexBefore = this.#options.raft.lastIndex;
-        if (this.#leading) this.#timer = this.#options.clock.after(lookInterval, () => this.look());
+        if (this.#leading) this.#timer = this.#options.clock.after(pollInterval, () => this.poll());
       });
   }
 
@@ -312,7 +312,7 @@ export class Autopilot {
     }
   }
 
-  async #look(): Promise<void> {
+  async #reconcile(): Promise<void> {
     const { clock, logger } = this.#options;
     this.#noteHealth();
     for (const [id, until] of this.#removed) if (until <= clock.monotonic()) this.#removed.delete(id);

@@ -103,7 +103,7 @@ function versionOf({ tags }: Member): string {
   return (tags["build"] ?? "").split(":", 1)[0] as string;
 }
 
-const lookInterval: Millis = 2000;
+const pollInterval: Millis = 2000;
 
 export interface ClusterHealthMonitorOptions {
   readonly clock: Clock;
@@ -143,7 +143,7 @@ export class ClusterHealthMonitor {
   }
 
   start(): void {
-    void this.#look(++this.#stage); // never rejects
+    void this.#poll(++this.#stage); // never rejects
   }
 
   stop(): void {
@@ -174,7 +174,7 @@ export class ClusterHealthMonitor {
       raft.servers().map(async (server) => {
         const { id } = server;
         try {
-          stats.set(id, await calls.raftStats(server, lookInterval));
+          stats.set(id, await calls.raftStats(server, pollInterval));
         } catch (error) {
           logger.log("debug", "error getting server health from server", { server: id, error: messageOf(error) });
         }
@@ -183,7 +183,7 @@ export class ClusterHealthMonitor {
     return stats;
   }
 
-  async #look(stage: number): Promise<void> {
+  async #poll(stage: number): Promise<void> {
     const { clock } = this.#options;
     const begun = clock.monotonic();
     const stats = await this.#fetchStats();
@@ -191,8 +191,8 @@ export class ClusterHealthMonitor {
     this.#current = computeClusterHealth({ ...this.#view(), stats, before: this.#current.servers ?? [], now: clock.wall() });
     this.#healthyGauge.set(this.#current.healthy ? 1 : 0);
     this.#toleranceGauge.set(this.#current.failureTolerance);
-    const rest = Math.max(0, begun + lookInterval - clock.monotonic());
-    this.#timer = clock.after(rest, () => void this.#look(stage));
+    const rest = Math.max(0, begun + pollInterval - clock.monotonic());
+    this.#timer = clock.after(rest, () => void this.#poll(stage));
   }
 
   /** Returns the current view, without the servers' responses. */

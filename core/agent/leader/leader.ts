@@ -63,7 +63,7 @@ export interface LeaderOptions {
   /** Returns the plugins' leader routines. Plugins are set up after this object is created. */
   readonly routines: () => readonly LeaderRoutine[];
   readonly sessions: SessionExpiry;
-  readonly autopilot: Pick<Autopilot, "start" | "look" | "stop" | "onLeaving">;
+  readonly autopilot: Pick<Autopilot, "start" | "poll" | "stop" | "onLeaving">;
   readonly health: Pick<ClusterHealthMonitor, "start" | "stop">;
   readonly initialRestore: ReconciliationOptions["initialRestore"] & { readonly mayBeNeeded: boolean; run(): Promise<void> };
 }
@@ -241,7 +241,7 @@ export class Leader {
   /** Called when a member has changed. `reaped` means that gossip has forgotten it. */
   onMember(member: Member, reaped: boolean): void {
     const { autopilot, config, logger } = this.#options;
-    if (serverOf(member, config.datacenter) !== undefined) autopilot.look();
+    if (serverOf(member, config.datacenter) !== undefined) autopilot.poll();
     this.#reconciliation
       .one(member, reaped)
       .catch((error: unknown) =>

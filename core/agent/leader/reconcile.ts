@@ -2,7 +2,7 @@
  * Makes the catalog agree with gossip: members appear in the catalog, failed ones turn critical,
  * and those that left are removed. Only the leader does this.
  *
- *   news of a member ──► one(member) ──┐
+ *   a member changes ──► one(member) ──┐
  *   every minute ──► all() ────────────┴─► its node, its check "serfHealth" and, of a server, its service "consul"
  *
  * Updates of one member are handled sequentially, because each decision needs the result of the
@@ -72,7 +72,7 @@ export interface ReconciliationOptions {
 }
 
 /** The latest state of a member. `reaped` means that gossip has forgotten it. */
-interface News {
+interface MemberUpdate {
   readonly member: Member;
   readonly reaped: boolean;
 }
@@ -82,7 +82,7 @@ export class Reconciliation {
   readonly #passTime: Sample;
   readonly #memberTime: Sample;
   /** The members that are being reconciled, each with the latest update that arrived meanwhile. */
-  readonly #underWay = new Map<string, News | undefined>();
+  readonly #underWay = new Map<string, MemberUpdate | undefined>();
   /** For each running pass, the members that changed since it began. */
   readonly #overtaken = new Set<Set<string>>();
   /**
@@ -178,17 +178,17 @@ export class Reconciliation {
    * If the member is already being reconciled, resolves at once, and the running task handles this
    * update next.
    */
-  async #inTurn(news: News): Promise<void> {
-    const { name } = news.member;
+  async #inTurn(update: MemberUpdate): Promise<void> {
+    const { name } = update.member;
     if (this.#underWay.has(name)) {
-      this.#underWay.set(name, news);
+      this.#underWay.set(name, update);
       return;
     }
     this.#underWay.set(name, undefined);
     const { clock } = this.#options;
     const begun = clock.monotonic();
     try {
-      await this.#reconcile(news);
+      await this.#reconcile(update);
       this.#memberTime.observe(clock.monotonic() - begun);
     } finally {
       const next = this.#underWay.get(name);
@@ -241,23 +241,23 @@ export class Reconciliation {
     return isInGracePeriod || initialRestore.awaitsMembers;
   }
 
-  async #reconcile({ member, reaped }: News): Promise<void> {
+  async #reconcile({ member, reaped }: MemberUpdate): Promise<void> {
     const { logger, config, identities } = this.#options;
     if (!isConsulAgentRole(member.tags["role"]) || member.tags["dc"] !== config.datacenter) {
       logger.log("warn", "skipping reconcile of node", { member: member.name });
       return;
     }
-    const news = { member, reaped };
+    const update = { member, reaped };
     // An older postponed update must not be retried during the write and replace this one.
     this.#postponed.get(member.name)?.timer.cancel();
-    const conflictingMembers = this.#conflictingMembersOf(news);
+    const conflictingMembers = this.#conflictingMembersOf(update);
     for (const { name } of conflictingMembers) if (this.#isOnlyOfGossip(name)) await this.#deregister(name, "contested");
     const conflictingMember = identities.isServer(member) ? undefined : conflictingMembers[0];
     const conflict =
       conflictingMember &&
       `the member ${conflictingMember.name} claims the same name or ID. The one that registers with its agent token gets the node`;
-    const rejectReason = identities.memberRejectReason(member, reaped) ?? conflict ?? (await this.#follow(news));
-    this.#postpone(news, rejectReason);
+    const rejectReason = identities.memberRejectReason(member, reaped) ?? conflict ?? (await this.#follow(update));
+    this.#postpone(update, rejectReason);
     this.#updateWarning(member.name, this.#refusals.get(member.name) ?? rejectReason);
   }
 
@@ -273,7 +273,7 @@ export class Reconciliation {
    * proves nothing, because a forged leave frees the name and the ID until it is refuted. With
    * ACLs, gossip therefore gives the node to none of them, unless one is a confirmed server.
    */
-  #conflictingMembersOf({ member, reaped }: News): readonly Member[] {
+  #conflictingMembersOf({ member, reaped }: MemberUpdate): readonly Member[] {
     const { config, members } = this.#options;
     if (!config.acl.isEnabled || reaped || member.status !== "alive" || this.#isKnown(member.name)) return [];
     const claimants = [nameKey(member.name), nodeIdKey(idOf(member))].flatMap((key) => members.members("lan", key));
@@ -291,7 +291,7 @@ export class Reconciliation {
   /**
    * Applies a member update to the catalog. Returns why all or part of it must wait, or undefined.
    */
-  async #follow({ member, reaped }: News): Promise<string | undefined> {
+  async #follow({ member, reaped }: MemberUpdate): Promise<string | undefined> {
     if (reaped || member.status === "left") await this.#deregister(member.name, reaped ? "reaped" : "left");
     else if (member.status === "failed") await this.#markFailed(member);
     else if (member.status === "alive") return this.#markAlive(member);
@@ -299,16 +299,16 @@ export class Reconciliation {
   }
 
   /** Schedules a retry of the update if there is a reason to reject it now. */
-  #postpone(news: News, rejectReason: string | undefined): void {
+  #postpone(update: MemberUpdate, rejectReason: string | undefined): void {
     const { clock, logger } = this.#options;
-    const { name, address, status } = news.member;
+    const { name, address, status } = update.member;
     const before = this.#postponed.get(name);
     this.#postponed.delete(name);
     if (rejectReason === undefined) return;
     if (rejectReason !== before?.rejectReason && rejectReason !== unconfirmedServer && name !== this.#options.config.nodeName)
       logger.log("warn", "skipping catalog update for gossip member", { member: name, address, status, reason: rejectReason });
     if (this.#leading && this.#postponed.size < postponedMax) {
-      const timer = clock.after(postponedInterval, () => void this.#logFailure(name, this.#inTurn(news)));
+      const timer = clock.after(postponedInterval, () => void this.#logFailure(name, this.#inTurn(update)));
       this.#postponed.set(name, { rejectReason, timer });
     }
   }

@@ -55,12 +55,12 @@ const retryInterval: Millis = 15_000;
  * All agents learn of a new leader at once. A random delay keeps them from syncing with it at the
  * same time.
  */
-const newsStagger: Millis = 3000;
+const requestedSyncStagger: Millis = 3000;
 /**
  * Any gossip member can forge such an event. After this many in a row, an agent runs at most one
- * full sync per `newsStagger` × f.
+ * full sync per `requestedSyncStagger` × f.
  */
-const newsBurstMax = 5;
+const requestedSyncBurstMax = 5;
 /**
  * Only a failure that takes this long suggests an outage. Faster ones, such as a write lost in a
  * leader change, do not.
@@ -139,9 +139,9 @@ export class AntiEntropy {
   #mayWait = true;
   #pauses = 0;
   /** True from a call of `syncFull` until the next comparison begins. */
-  #hasNews = false;
+  #isFullSyncRequested = false;
   /** The earliest time for the full sync that the last `syncFull` call requested. */
-  #newsAt: Millis = Number.NEGATIVE_INFINITY;
+  #requestedSyncAt: Millis = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
   #timerAt: Millis = Number.POSITIVE_INFINITY;
   #idle: (() => void)[] = [];
@@ -169,14 +169,14 @@ export class AntiEntropy {
     this.#accepted = new WeakSet();
     this.#waiters.isOutage = false;
     // Keep the first random delay. The minimum of many would be about the same on all agents.
-    if (this.#hasNews) return;
-    this.#hasNews = true;
+    if (this.#isFullSyncRequested) return;
+    this.#isFullSyncRequested = true;
     const { random, clock } = this.#options;
     const now = clock.monotonic();
-    const interval = newsStagger * this.#scale();
-    this.#newsAt = Math.max(this.#newsAt + interval, now - (newsBurstMax - 1) * interval);
-    const stagger = interval === newsStagger ? 0 : randomBetween(random, 0, interval - newsStagger);
-    const delay = Math.max(0, this.#newsAt - now) + stagger;
+    const interval = requestedSyncStagger * this.#scale();
+    this.#requestedSyncAt = Math.max(this.#requestedSyncAt + interval, now - (requestedSyncBurstMax - 1) * interval);
+    const stagger = interval === requestedSyncStagger ? 0 : randomBetween(random, 0, interval - requestedSyncStagger);
+    const delay = Math.max(0, this.#requestedSyncAt - now) + stagger;
     if (delay === 0) this.#want(true);
     else this.#armFor(delay);
   }
@@ -240,7 +240,7 @@ export class AntiEntropy {
       const full = this.#wantsFull;
       const begun = clock.monotonic();
       const { latest } = this.#waiters;
-      if (full) this.#hasNews = false;
+      if (full) this.#isFullSyncRequested = false;
       this.#wantsFull = false;
       this.#wantsChanges = false;
       this.#ownersRead = undefined;

@@ -9,7 +9,7 @@ import type { Clock, Timer } from "../../ports/mod.ts";
 import type { Millis } from "../../types/ids.ts";
 
 /**
- * Longer than the default `rpc_hold_timeout`, so that a request outlasts an election, and shorter
+ * Longer than the default `rpc_hold_timeout`, so that a request survives an election, and shorter
  * than the 10 s after which many clients give up.
  */
 const syncWaitMax: Millis = 8000;

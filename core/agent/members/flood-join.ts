@@ -24,7 +24,7 @@ export interface FloodJoinOptions {
   readonly join: (address: string) => Promise<number>;
 }
 
-/** How often it looks even if no member changed, because a join may have failed. */
+/** How often it runs even if no member changed, because a join may have failed. */
 const floodInterval: Millis = 60_000;
 
 export class FloodJoin {
@@ -42,11 +42,11 @@ export class FloodJoin {
   }
 
   start(): void {
-    this.look();
+    this.trigger();
   }
 
   /** Called when a server joined the LAN pool, and when it may have. */
-  look(): void {
+  trigger(): void {
     if (this.#stopped) return;
     this.#again = true;
     if (!this.#running) void this.#run(); // never rejects
@@ -80,7 +80,7 @@ export class FloodJoin {
       this.#withOtherKey = withOtherKey;
     }
     this.#running = false;
-    if (!this.#stopped) this.#timer = this.#options.clock.after(floodInterval, () => this.look());
+    if (!this.#stopped) this.#timer = this.#options.clock.after(floodInterval, () => this.trigger());
   }
 
   /** Returns the servers that are alive in the LAN pool, but not in the WAN pool. */

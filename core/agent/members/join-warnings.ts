@@ -30,8 +30,8 @@ export interface JoinFailures {
   /** The last result of each provider of the pool. */
   readonly discovered: readonly AutoJoinResult[];
   /**
-   * True for a server that has found other servers, but has no leader. Silent addresses are no news
-   * then, and would hide the warning that names the missing servers.
+   * True for a server that has found other servers, but has no leader. Silent addresses are
+   * expected then, and reporting them would hide the warning that names the missing servers.
    */
   readonly awaitsLeader: boolean;
   /** True if the agent has found the servers in another way, such as through its data directory. */

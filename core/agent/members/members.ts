@@ -343,7 +343,7 @@ export class Members {
     const server = config.server && member.name !== config.nodeName ? serverOf(member, config.datacenter) : undefined;
     if (server !== undefined && change === "join") {
       this.#logServer("Adding LAN server", server);
-      this.#flood?.look();
+      this.#flood?.trigger();
     } else if (server !== undefined && change !== "update") this.#logServer("removing server", server);
     this.#events?.onMember(member, change);
   }

@@ -2,7 +2,7 @@
  * Joins the members whose addresses the configuration lists, in either pool. The agent runs
  * meanwhile, and tries until an address answers.
  *
- *   trying ──an address answers──► looking on ──all have answered, and others are known──► joined
+ *   trying ──an address answers──► retrying ────all have answered, and others are known──► joined
  *     ▲ └──none──► waiting ──┐       ▲ └──► waiting ──┐                    no live server │  ▲
  *     └──────────────────────┘       └────────────────┘                                   ▼  │
  *                                                                                      rejoining
@@ -155,7 +155,7 @@ export class RetryJoin {
     this.#startedAt = clock.monotonic();
     // The members of one provider say nothing about the other entries.
     if (!hasSeveralWays(addresses) && joined >= addresses.length) this.#silent = [];
-    this.#lookAgain();
+    this.#scheduleJoinRemaining();
   }
 
   #tryAfter(delay: Millis): void {
@@ -185,9 +185,9 @@ export class RetryJoin {
     return true;
   }
 
-  #lookAgain(): void {
+  #scheduleJoinRemaining(): void {
     if (this.#isDone()) this.#monitor();
-    else this.#after(this.#pause(), () => void this.#look());
+    else this.#after(this.#pause(), () => void this.#joinRemaining());
   }
 
   #monitor(): void {
@@ -215,7 +215,7 @@ export class RetryJoin {
     if (!this.#stopped) this.#timer = this.#options.clock.after(delay, act);
   }
 
-  async #look(): Promise<void> {
+  async #joinRemaining(): Promise<void> {
     const { addresses, hasPeers } = this.#options;
     if (this.#isDone()) return this.#monitor();
     // A name may stand for this agent alone at first, and for others later.
@@ -227,7 +227,7 @@ export class RetryJoin {
       ),
     );
     this.#silent = sought.filter((_, at) => joined[at] === false);
-    this.#lookAgain();
+    this.#scheduleJoinRemaining();
   }
 
   #isDone(): boolean {

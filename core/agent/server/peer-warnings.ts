@@ -75,7 +75,9 @@ export class PeerWarnings {
     this.#group = new WarningGroup(options.warnings);
   }
 
-  /** Called when gossip has news of a server. Listing all members each second would be costly. */
+  /**
+   * Called when gossip reports a server change. Listing all members each second would be costly.
+   */
   onServers(servers: readonly ServerMember[]): void {
     // Consul's servers, which are present during a migration, do not speak this Raft protocol.
     this.#others = servers.filter(({ id, isProconsul }) => isProconsul && id !== this.#options.nodeId);

@@ -7,7 +7,7 @@
  *   consistent   at the leader, after a read index: a majority has said that it still leads
  *   a follower   asks the leader for the index from which on its own catalog is fresh enough, and waits for that
  *
- * A read waits for `rpc_hold_timeout`. A blocking query also outlasts the election after a leader
+ * A read waits for `rpc_hold_timeout`. A blocking query also waits for the election after a leader
  * has fallen silent, because its error would make a program give up its lock. Once blocking
  * queries have failed, a consistent read waits only for {@link outageHoldTimeout}.
  */

@@ -384,7 +384,7 @@ class Server implements Role {
     this.#options.onMember(member, change);
     if (serverOf(member, this.#options.config.datacenter) !== undefined) {
       this.#connectServers();
-      bootstrap.look();
+      bootstrap.poll();
     }
     leader.onMember(member, change === "reap");
   }

@@ -135,7 +135,9 @@ export type AclQuery =
       /** The name of a service identity that the token has directly. */
       readonly service?: string;
       readonly isLocal?: boolean;
-      /** Spares a server's own catalog the look at all other tokens. It does not travel by RPC. */
+      /**
+       * Lets a server's own catalog avoid a scan of all other tokens. It does not travel by RPC.
+       */
       readonly ids?: readonly string[];
       /** Like `ids`, for the tokens whose ID begins with this. */
       readonly idPrefix?: string;

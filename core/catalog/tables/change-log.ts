@@ -63,10 +63,10 @@ export class ChangeLog {
   /** The times of the first and the last change. 0 if there was none. */
   firstTime: LeaderTime = 0;
   lastTime: LeaderTime = 0;
-  /** These outlast the changes, whatever the retention. */
+  /** Removals are kept after the changes have expired, whatever the retention. */
   removalLog: RemovalLog | undefined;
   /**
-   * The times of the latest restores of an operator's snapshot, oldest first. They outlast further
+   * The times of the latest restores of an operator's snapshot, oldest first. They survive further
    * restores. The last one is 0 until a command with a time has followed it.
    */
   restores: readonly LeaderTime[] = [];

@@ -14,7 +14,7 @@ export type App = Hono<{ Bindings: { readonly from: string } }>;
 export interface RouteDependencies {
   readonly storage: RendezvousStorage;
   readonly limits: RendezvousLimits;
-  /** Wall time, for what outlasts the process. */
+  /** Wall time, for data that outlives the process. */
   readonly now: () => EpochMillis;
   /** Measures leases and rates. It never goes back. */
   readonly monotonic: () => Millis;

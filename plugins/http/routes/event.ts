@@ -59,10 +59,10 @@ async function list(context: ApiContext, request: HttpRequest): Promise<HttpRepl
   const named = (): readonly UserEvent[] => agent.events.list().filter((event) => name === "" || event.name === name);
   const find = (): readonly UserEvent[] => named().filter((event) => caller.authorizer.allows("event", "read", event.name));
   // Indexes are not ordered here. There is a new event if the index differs.
-  const isNews = (): boolean => indexOf(find()) !== seen;
-  if (seen !== 0n && !isNews()) {
+  const hasNewEvent = (): boolean => indexOf(find()) !== seen;
+  if (seen !== 0n && !hasNewEvent()) {
     await untilPermissionsChange(agent.acl, request, caller, (cancel) =>
-      untilNews(context, cancel, Math.min(wait || waitMax, waitMax), isNews),
+      waitForNewEvent(context, cancel, Math.min(wait || waitMax, waitMax), hasNewEvent),
     );
     caller = await callerOf(agent, request);
   }
@@ -92,10 +92,10 @@ function indexOf(events: readonly UserEvent[]): bigint {
 }
 
 /**
- * Resolves when `isNews` returns true, on timeout, or when cancelled. Calls `isNews` after each
- * event.
+ * Resolves when `hasNewEvent` returns true, on timeout, or when cancelled. Calls `hasNewEvent`
+ * after each event.
  */
-function untilNews({ agent, clock }: ApiContext, cancel: Cancel, wait: Millis, isNews: () => boolean): Promise<void> {
+function waitForNewEvent({ agent, clock }: ApiContext, cancel: Cancel, wait: Millis, hasNewEvent: () => boolean): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
       timer.cancel();
@@ -105,7 +105,7 @@ function untilNews({ agent, clock }: ApiContext, cancel: Cancel, wait: Millis, i
     };
     const timer = clock.after(wait, done);
     const unfollow = agent.events.follow(() => {
-      if (isNews()) done();
+      if (hasNewEvent()) done();
     });
     cancel.addEventListener("abort", done);
     if (cancel.aborted) done();

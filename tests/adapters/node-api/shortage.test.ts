@@ -36,7 +36,7 @@ describe("file descriptor exhaustion", () => {
       isOver = true;
     });
     const acts = [1, 2, 3].map((value) =>
-      resourceExhaustion.outlast(async () => {
+      resourceExhaustion.retry(async () => {
         if (!isOver) throw failure("EMFILE");
         return value;
       }),
@@ -51,7 +51,7 @@ describe("file descriptor exhaustion", () => {
     const warnings = new Warnings(clock);
     const retrier = new ExhaustionRetrier(clock, silent, warnings);
     let isOver = false;
-    void retrier.outlast(async () => isOver || Promise.reject(failure("EMFILE")));
+    void retrier.retry(async () => isOver || Promise.reject(failure("EMFILE")));
     await clock.advance(0);
     await clock.advance(10_000);
     assert.equal(warnings.list()[0]?.code, "resources-exhausted");
@@ -63,7 +63,7 @@ describe("file descriptor exhaustion", () => {
   it("a file operation fails when ENFILE lasts beyond the retry timeout", async () => {
     const { clock, resourceExhaustion } = setUp();
     const act = assert.rejects(
-      resourceExhaustion.outlast(() => Promise.reject(failure("ENFILE")), 5_000),
+      resourceExhaustion.retry(() => Promise.reject(failure("ENFILE")), 5_000),
       /ENFILE/,
     );
     await clock.advance(6_000);
@@ -73,7 +73,7 @@ describe("file descriptor exhaustion", () => {
   it("the retry on file descriptor exhaustion rethrows other errors, such as EACCES, at once", async () => {
     const { resourceExhaustion } = setUp();
     await assert.rejects(
-      resourceExhaustion.outlast(() => Promise.reject(failure("EACCES"))),
+      resourceExhaustion.retry(() => Promise.reject(failure("EACCES"))),
       /EACCES/,
     );
   });

@@ -52,7 +52,7 @@ const autopilotSettings: AgentConfig["autopilot"] = {
   disableUpgradeMigration: false,
   upgradeVersionTag: "",
 };
-const idle = { start() {}, look() {}, stop() {}, onLeaving() {} };
+const idle = { start() {}, poll() {}, stop() {}, onLeaving() {} };
 /** The leader routines without gossip: the simulator itself changes the members of the group. */
 const withoutGossip = {
   members: { members: () => [], lan: undefined, announceLeader() {}, announceRestore() {} },

@@ -48,7 +48,7 @@ import { versionRejectReason } from "./version-check.ts";
 
 /** Consul's default for `raft_snapshot_interval`. */
 const snapshotInterval: Millis = 30_000;
-/** How long a leader that leaves waits for another server to take over, and how often it looks. */
+/** How long a leader that leaves waits for another server to take over, and how often it checks. */
 const handOverMax: Millis = 5000;
 const handOverPause: Millis = 20;
 /** The number of times that further smaller commands may go before a large one. */

@@ -265,14 +265,14 @@ describe("autopilot and servers that go", () => {
 
   it("autopilot acts only while it leads, and at once when members change", async () => {
     const { autopilot, after, state, clock } = cluster("a b c", "a b c:left");
-    autopilot.look();
+    autopilot.poll();
     assert.deepEqual([await after(0), clock.pending], ["", 0]);
     autopilot.start();
-    autopilot.look();
+    autopilot.poll();
     assert.equal(await after(0), "remove c");
     state.gossip = "a b d";
-    autopilot.look();
-    autopilot.look();
+    autopilot.poll();
+    autopilot.poll();
     assert.deepEqual([await after(0), clock.pending], ["add d?", 1]);
     autopilot.stop();
     assert.equal(clock.pending, 0);

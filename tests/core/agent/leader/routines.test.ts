@@ -200,7 +200,7 @@ describe("the leader's reactions", () => {
     assert.deepEqual(await newCalls(), ["deregister"]);
     hooks["register"] = fail;
     leader.onMember(member("b"), false);
-    assert.deepEqual([await newCalls(), lines], [["autopilot.look", "register"], ["error failed to reconcile member"]]);
+    assert.deepEqual([await newCalls(), lines], [["autopilot.poll", "register"], ["error failed to reconcile member"]]);
     leader.onLeaving();
     assert.deepEqual(await newCalls(), ["autopilot.onLeaving"]);
   });

@@ -96,12 +96,12 @@ describe("flood join", () => {
       { lan: "b", wan: "" },
       () => new Promise((resolve) => waiting.push(() => resolve(1))),
     );
-    for (let news = 0; news < 5; news++) flooding.look();
+    for (let news = 0; news < 5; news++) flooding.trigger();
     await clock.advance(1);
     assert.deepEqual(joined, ["b.dc1/10.0.0.98:8302"]);
     pools.lan = "b c";
     pools.wan = "b.dc1";
-    flooding.look();
+    flooding.trigger();
     waiting.shift()?.();
     await clock.advance(1);
     assert.deepEqual(joined.slice(1), ["c.dc1/10.0.0.99:8302"]);
