@@ -81,7 +81,7 @@ async function planUndo(directory: DataDirectory, to: ConsulOrProconsul) {
       `Cannot undo the migration, because there is no ${from} Raft log in ${path}/${keptLogName(from)}. Migrate the cluster with ${moveCommands(from)} instead. If you have already rolled back the other servers, move this server's data directory aside, and start ${from} as a new server`,
     );
 
-  // Without a kept log, an earlier undo has already restored it, so there is nothing to check.
+  // Without a kept log, the original log is already in place, so there is nothing to check.
   const reasons: (string | undefined)[] = [];
   const record = await readRecord(directory, "raft");
   if (kept !== undefined) {
