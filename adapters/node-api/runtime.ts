@@ -169,11 +169,7 @@ export function createNodeApiRuntime(parts: RuntimeSpecificParts, options: Runti
       proxies: proxyFromEnvironment(host.env),
       connect: async (to, options) =>
         new SocketStream(
-          await resourceExhaustion.retry(
-            () => connectSocket(clock, names, to, options),
-            options.waitMax,
-            options.onResourceWait,
-          ),
+          await resourceExhaustion.retry(() => connectSocket(clock, names, to, options), options.waitMax, options.onResourceWait),
         ),
     }),
     bootId: () => import("./system/boot-id.ts").then(({ bootId }) => bootId()),

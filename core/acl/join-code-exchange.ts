@@ -33,9 +33,7 @@ export interface JoinGrant {
   /** From a rendezvous, like the token. */
   readonly infrastructure: string;
   readonly token: string;
-  /**
-   * The host names in a server's own `retry_join`. They stay valid longer than those in `servers`.
-   */
+  /** The host names in a server's own `retry_join`. They outlive the addresses in `servers`. */
   readonly hostNames?: readonly string[];
   /** From a server with ACLs. `agentToken` is "" unless the server has issued one. */
   readonly acl?: {

@@ -1,5 +1,6 @@
 /**
- * The CA in the state of an archive. It moves with its key, so that leaf certificates stay valid.
+ * The CA in the state of an archive. It includes the private key, so that leaf certificates stay
+ * valid.
  */
 import type { CaRecord, CaRootRecord } from "../catalog/model/ca-records.ts";
 import { Fields } from "../codec/fields.ts";

@@ -4,7 +4,7 @@
  * Consul 1.8 has a record for each intention. Later versions have an entry for each destination,
  * and convert the old records, which then replace the entry. So a state has only one of the two
  * forms: that of 1.8, unless it holds something that 1.8 cannot restore anyway. Neither form has
- * everything of our rows, so Proconsul writes those too, and skips its own converted records.
+ * all fields of our rows, so Proconsul writes those too, and skips its own converted records.
  *
  * In the form of 1.8 every intention gets an ID. If a secondary datacenter of a later Consul has it
  * without one, its replication fails from then on. So such a federation gets entries.
@@ -45,7 +45,7 @@ export function entryUnsupportedByConsul18([table, row]: Row): string | undefine
   return permissions.length > 0 || jwt || source.remote ? `${intentionsKind}/${destination.name}` : undefined;
 }
 
-/** Throws `Malformed` for an entry that cannot be read. Its loss might widen a right. */
+/** Throws `Malformed` for an entry that cannot be read. Dropping it might grant more access. */
 export function translateConfigEntry(value: Value): TranslatedRecord {
   const kind = textOf(new Unpacker(value).next(), "the kind");
   if (!Object.hasOwn(entryShapes, kind)) return { lost: `config entries of the kind ${kind}` };

@@ -28,7 +28,7 @@ export type Row = readonly [table: string, row: unknown];
 /** The result of translating one record. */
 export interface TranslatedRecord {
   readonly rows?: readonly Row[];
-  /** Names, in the plural, what Proconsul cannot honour of it. */
+  /** Names, in the plural, the part of it that Proconsul does not support. */
   readonly lost?: string;
 }
 
@@ -79,7 +79,7 @@ export function decodeExtensionRows(record: Fields): readonly Row[] {
   return rows.map((row) => [table, row]);
 }
 
-/** Consul crashes when it restores free-form data with a null. To its readers, null is absent. */
+/** Consul crashes when it restores free-form data with a null. It treats null as absent anyway. */
 export function withoutNulls<Data extends Json>(value: Data): Data {
   const json: Json = value;
   if (Array.isArray(json)) return json.filter((item) => item !== null).map(withoutNulls) as Json as Data;
@@ -103,8 +103,9 @@ export function restoreFreeFormConfig(fields: Fields): Fields {
 }
 
 /**
- * Returns `fields`. Throws `rejected` for a record of another namespace or partition. Restored, its
- * tokens and rules would apply to the default one; left behind, its denials would be gone.
+ * Returns `fields`. Throws `rejected` for a record of another namespace or partition. If it were
+ * restored, its tokens and rules would apply to the default one. If it were skipped, its deny rules
+ * would be lost.
  */
 export function requireDefaultTenancy(fields: Fields): Fields {
   const field = findNonDefaultTenancyField(fields);
@@ -139,7 +140,10 @@ const tableTopics: ReadonlyMap<string, Topic> = new Map([
 const tableKeys: ReadonlyMap<Topic, string> = new Map([...tableTopics].map(([key, topic]) => [topic, key]));
 const serviceKey = "service.";
 const serviceTopic = topics.service("");
-/** Since 1.13, the key of an index names the peer of its rows. These two mean the own cluster. */
+/**
+ * Since 1.13, the key of an index names the peer of its rows. "~" and "internal" mean the local
+ * cluster.
+ */
 const localPeer = /^peer\.(?:~|internal):/;
 
 /** Returns undefined for the indexes that Proconsul does not keep. */

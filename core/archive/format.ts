@@ -106,7 +106,7 @@ export async function readArchive(
       throw error instanceof ArchiveError ? rejected(`failed to read snapshot file: ${error.message}`) : error;
     });
     // Errors after the last entry, such as a wrong gzip checksum, are reported without a prefix.
-    await inWords(
+    await withErrorContext(
       (message) => message,
       () => reader.drain(),
     );
@@ -128,7 +128,7 @@ async function readEntries(
   let meta: ArchiveMeta | undefined;
   let sums = emptyBytes;
   for (;;) {
-    const entry = await inWords(
+    const entry = await withErrorContext(
       (message) => `failed reading snapshot: ${message}`,
       () => reader.next(),
     );
@@ -137,7 +137,7 @@ async function readEntries(
     seen.add(entry.name);
     switch (entry.name) {
       case "meta.json": {
-        const json = await inWords(
+        const json = await withErrorContext(
           (message) => `failed to read snapshot metadata: ${message}`,
           () => readWhole(reader, entry, metaBytesMax),
         );
@@ -153,7 +153,7 @@ async function readEntries(
             `failed to read or write snapshot data: ${entry.size} bytes exceed the limit of ${stateBytesMax}`,
           );
         for (;;) {
-          const piece = await inWords(
+          const piece = await withErrorContext(
             (message) => `failed to read or write snapshot data: ${message}`,
             () => content.next(),
           );
@@ -165,7 +165,7 @@ async function readEntries(
         break;
       }
       case "SHA256SUMS":
-        sums = await inWords(
+        sums = await withErrorContext(
           (message) => `failed to read snapshot hashes: ${message}`,
           () => readWhole(reader, entry, sumsBytesMax),
         );
@@ -280,14 +280,14 @@ class ArchiveError extends Error {}
 /** An error in the compressed stream. Thrown by {@link decompressArchive}. */
 class GzipError extends Error {}
 
-async function inWords<Result>(words: (message: string) => string, act: () => Promise<Result>): Promise<Result> {
+async function withErrorContext<Result>(addContext: (message: string) => string, act: () => Promise<Result>): Promise<Result> {
   try {
     return await act();
   } catch (error) {
     // The gzip checksum is compared after all content was read. Its error concerns the whole file,
     // not the entry that is being read, and so gets no prefix here.
-    if (error instanceof GzipError && error.message !== invalidChecksum) throw new ArchiveError(words(error.message));
-    if (error instanceof TarError) throw new ArchiveError(words(error.message));
+    if (error instanceof GzipError && error.message !== invalidChecksum) throw new ArchiveError(addContext(error.message));
+    if (error instanceof TarError) throw new ArchiveError(addContext(error.message));
     throw error;
   }
 }
@@ -313,7 +313,7 @@ const invalidChecksum = "gzip: invalid checksum";
 export async function* decompressArchive(file: ByteContent, gunzip: Compression["gunzip"]): AsyncGenerator<Bytes> {
   let head = emptyBytes;
   let tail = emptyBytes;
-  /** An error of the file's source or header, which the platform must not word. */
+  /** An error of the file's source or header, which is rethrown instead of the platform's error. */
   let failure: { readonly error: unknown } | undefined;
   async function* checked(): AsyncGenerator<Bytes> {
     try {

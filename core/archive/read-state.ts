@@ -3,7 +3,7 @@
  * translates it into rows of the catalog.
  *
  * The state is read twice. The first pass collects the table indexes, which come only at the end,
- * and names what Proconsul cannot honour. The second pass translates record by record, so that a
+ * and lists what Proconsul does not support. The second pass translates record by record, so that a
  * large state is never in memory as a whole.
  */
 import { hashSecret } from "../acl/secrets.ts";
@@ -56,7 +56,7 @@ export const recordLimits = { valuesMax: 1024 * 1024 };
 const recordsMax = 32 * 1024 * 1024;
 /** The memory for what the first pass keeps. A small file can unpack to gigabytes of that. */
 const summaryBytesMax = 256 * 1024 * 1024;
-/** Further kinds of records that are left behind are counted together. */
+/** Beyond this many kinds of dropped records, the rest are counted as "other records". */
 const namesMax = 64;
 const nameBytesMax = 256;
 const binaryKeysShownMax = 5;
@@ -94,7 +94,7 @@ export interface StateSummary {
    * the auth methods, which Consul writes after the tokens that name them.
    */
   readonly firstRows: readonly Row[];
-  /** The names of what Proconsul cannot honour, such as "peerings", with the number of records. */
+  /** The kinds of unsupported data, such as "peerings", with the number of records. */
   readonly dropped: ReadonlyMap<string, number>;
   /** The first few keys that are not UTF-8, escaped as in a URL. */
   readonly firstBinaryKeys: readonly string[];
@@ -123,14 +123,14 @@ export async function scanState(source: ByteSource): Promise<StateSummary> {
   const firstRows: Row[] = [];
   const authority = new ConsulCaReader();
   const dropped = new Map<string, number>();
-  const leave = (name: string): void => {
+  const countDropped = (name: string): void => {
     const counted = dropped.has(name) || dropped.size < namesMax ? name : "other records";
     dropped.set(counted, (dropped.get(counted) ?? 0) + 1);
   };
   const firstBinaryKeys: string[] = [];
   const examine = (type: number, value: Value): true => {
     const { rows = [], lost } = translate(type, value);
-    if (lost !== undefined) leave(lost);
+    if (lost !== undefined) countDropped(lost);
     if (lost === binaryKeys && firstBinaryKeys.length < binaryKeysShownMax) firstBinaryKeys.push(escapedKey(new Fields(value)));
     if (type === virtualIpType) virtualIps++;
     hasSystemMetadata ||= type === recordType.systemMetadata;
@@ -154,7 +154,7 @@ export async function scanState(source: ByteSource): Promise<StateSummary> {
   };
   while (await reader.next(examine));
   const ca = caOf(authority);
-  if (ca === "foreign") leave("certificate authorities of another provider or key type");
+  if (ca === "foreign") countDropped("certificate authorities of another provider or key type");
   const summary = { lastIndex, kvIndex, indexes, firstRows, dropped, firstBinaryKeys, virtualIps, hasSystemMetadata };
   return withDefaultCa(summary, ca === "foreign" ? undefined : ca);
 }
@@ -286,7 +286,7 @@ function aclRows(table: AclTable, fields: Fields): TranslatedRecord {
   const record = decodeAclRecord(table, restoreFreeFormConfig(fields));
   const { type } = record as AuthMethodRecord;
   if (table !== "authMethods" || loginTypes.has(type)) return { rows: [[table, record]] };
-  // The method stays, so that its tokens remain valid and go when it is deleted.
+  // The method stays, so that its tokens remain valid and are deleted with it.
   return { rows: [[table, record]], lost: `logins with auth methods of the type ${type}` };
 }
 
@@ -323,7 +323,7 @@ class RecordReader {
       if (![...header.names()].includes("LastIndex")) throw new Malformed("the state header has no LastIndex");
       return header.unsigned("LastIndex");
     } catch (error) {
-      throw explained("its header", error);
+      throw withLocation("its header", error);
     }
   }
 
@@ -340,7 +340,7 @@ class RecordReader {
       if (value === undefined) throw new Malformed("the snapshot data is truncated");
       return read(type, value);
     } catch (error) {
-      throw explained(`record ${this.#count} (type ${type}${namesIn(value)})`, error);
+      throw withLocation(`record ${this.#count} (type ${type}${namesIn(value)})`, error);
     }
   }
 }
@@ -351,7 +351,7 @@ function namesIn(value: Value | undefined): string {
   return names.map((name) => (name instanceof Uint8Array ? `, ${goQuote(text(name.subarray(0, nameBytesMax)))}` : "")).join("");
 }
 
-function explained(where: string, error: unknown): unknown {
+function withLocation(where: string, error: unknown): unknown {
   if (!(error instanceof Malformed || error instanceof AgentError)) return error;
   return rejected(`Cannot restore the snapshot because of ${where}: ${error.message}`);
 }
@@ -360,6 +360,6 @@ function caOf(authority: ConsulCaReader): ReturnType<ConsulCaReader["record"]> {
   try {
     return authority.record();
   } catch (error) {
-    throw explained("its CA", error);
+    throw withLocation("its CA", error);
   }
 }

@@ -33,8 +33,8 @@ export class RemoteSnapshotApi implements SnapshotApi {
   async save({ stale, datacenter, cancel, token = "" }: SaveOptions): Promise<SavedSnapshot> {
     const { datacenter: own, clock, compression } = this.#options;
     const saved = await fetchSnapshot(await this.#connect(cancel), { datacenter: datacenter ?? own, stale, token });
-    // The file ends with its connection. Only the end of the gzip stream tells it from the file of
-    // a server that was killed.
+    // The protocol marks the end of the file only by closing the connection. So the gzip trailer is
+    // the only proof that the server was not killed halfway.
     const content = compression ? passVerified(saved.content, (file) => readToGzipEnd(file, compression)) : saved.content;
     return { meta: saved.meta, ...withTransferLimits(clock, { content, release: saved.release }) };
   }

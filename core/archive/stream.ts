@@ -39,7 +39,7 @@ export interface SnapshotServerOptions {
   readonly clock: Clock;
   /** Returns the snapshots of a datacenter. Throws `no-datacenter`. */
   readonly snapshots: (datacenter: string) => SnapshotApi;
-  /** Returns the token to go on with, or refuses the request before any of its file is kept. */
+  /** Returns the token to use, or rejects the request before any of its file is buffered. */
   readonly admit: (request: Omit<SnapshotRequest, "stale"> & { readonly isRestore: boolean }) => Promise<string>;
   /** The largest file that is accepted for a restore. */
   readonly fileBytesMax: number;

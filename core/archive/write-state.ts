@@ -96,7 +96,7 @@ function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
     },
     services(service: ServiceRecord) {
       canonicalNames.define(service.node, service.id);
-      // The mark says that a transparent proxy has no virtual IP to lose.
+      // The extension field tells a restore that a transparent proxy has no virtual IP to lose.
       const proxy = service.proxy === undefined ? { Proxy: null } : { [extensionField]: true };
       return onNode(canonicalNames.of(service.node), { Service: { ...encodeService(service), ...proxy } });
     },
@@ -106,12 +106,12 @@ function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
       // An empty definition would be half of the record.
       const definition = isZeroValue(check.definition) && { Definition: null };
       return onNode(node, {
-        Check: adding({ ...encodeCheck(check), Node: node, ServiceID: serviceId, ...definition }, check.since),
+        Check: withExtension({ ...encodeCheck(check), Node: node, ServiceID: serviceId, ...definition }, check.since),
       });
     },
     sessions: (session: SessionRecord) => [
       recordType.session,
-      adding(encodeSession({ ...session, node: canonicalNames.of(session.node) }), session.isEnding),
+      withExtension(encodeSession({ ...session, node: canonicalNames.of(session.node) }), session.isEnding),
     ],
     coordinates: (entry: CoordinateEntry) => [recordType.coordinates, [encodeCoordinateEntry(entry)]],
     autopilot: (settings: AutopilotRecord) => [recordType.autopilot, encodeAutopilot(settings)],
@@ -119,14 +119,14 @@ function rowEncoders(): Readonly<Record<string, (row: never) => ConsulRecord>> {
     tombstones: ([key, index]: readonly [string, LogIndex]) => [recordType.tombstone, { Key: key, ModifyIndex: index }],
     kv(row: KvRow) {
       const record = kvRecordFromRow(row, authors);
-      return [recordType.kv, adding(encodeKv(record), [record.time ?? 0, record.author ?? null])];
+      return [recordType.kv, withExtension(encodeKv(record), [record.time ?? 0, record.author ?? null])];
     },
   };
 }
 
 /**
- * Beyond ASCII, versions of Unicode differ in the names that are equal but for case, and Consul
- * crashes on a check whose service it cannot find. So a reference is spelled as its row is.
+ * Case folding of non-ASCII names differs between Unicode versions, and Consul crashes on a check
+ * whose service it cannot find. So each reference uses the exact spelling of the row that it names.
  */
 class CanonicalNames {
   readonly #names = new Map<string, string>();
@@ -148,6 +148,6 @@ function onNode(node: string, fields: Struct): ConsulRecord {
   return [recordType.register, { Node: node, SkipNodeUpdate: true, ...fields }];
 }
 
-function adding(struct: Struct, addition: Encodable | undefined): Struct {
+function withExtension(struct: Struct, addition: Encodable | undefined): Struct {
   return addition === undefined ? struct : { ...struct, [extensionField]: addition };
 }

@@ -45,7 +45,7 @@ export class ByteReservation {
     this.#createError = createError;
   }
 
-  /** Takes bytes from the budget. Throws the refusal when it is used up. */
+  /** Takes bytes from the budget. Throws the result of `createError` when it is used up. */
   charge(length: number): void {
     if (!this.#budget.take(length)) throw this.#createError();
     this.#held += length;

@@ -60,8 +60,8 @@ export async function* pipeThrough(transform: ByteTransform, content: AsyncItera
 }
 
 /**
- * The pieces are small, because some platforms decompress each piece at once, whatever comes out.
- * At worst that is a thousand times its size.
+ * The pieces are small, because some platforms decompress each piece at once, however large the
+ * output is. It can be a thousand times the size of the piece.
  */
 const pieceBytes = 16 * 1024;
 

@@ -126,7 +126,7 @@ function ownBytes(bytes: Bytes): Bytes {
  */
 export function tryDecode(bytes: Bytes): { readonly value: unknown } | undefined {
   if (findViolation(bytes) !== undefined) return undefined;
-  return { value: decodeGated(bytes) };
+  return { value: decodeValidated(bytes) };
 }
 
 /**
@@ -135,7 +135,7 @@ export function tryDecode(bytes: Bytes): { readonly value: unknown } | undefined
  */
 export function decode(bytes: Bytes, what = "a record"): unknown {
   requireSubset(bytes, what);
-  return decodeGated(bytes);
+  return decodeValidated(bytes);
 }
 
 /**
@@ -145,12 +145,12 @@ export function decode(bytes: Bytes, what = "a record"): unknown {
  */
 export function decodeZeroCopy(bytes: Bytes, what = "a record"): unknown {
   requireSubset(bytes, what);
-  return viewGated(bytes);
+  return decodeValidatedZeroCopy(bytes);
 }
 
 /** Like {@link tryDecode}, but byte strings are views of `bytes`. */
 export function tryDecodeZeroCopy(bytes: Bytes): { readonly value: unknown } | undefined {
-  return findViolation(bytes) === undefined ? { value: viewGated(bytes) } : undefined;
+  return findViolation(bytes) === undefined ? { value: decodeValidatedZeroCopy(bytes) } : undefined;
 }
 
 function requireSubset(bytes: Bytes, what: string): void {
@@ -161,12 +161,12 @@ function requireSubset(bytes: Bytes, what: string): void {
   });
 }
 
-function decodeGated(bytes: Bytes): unknown {
+function decodeValidated(bytes: Bytes): unknown {
   return hasProtoKey ? withObjects(mapper.decode(forLibrary(bytes))) : codec.decode(forLibrary(bytes));
 }
 
-function viewGated(bytes: Bytes): unknown {
-  return hasProtoKey ? decodeGated(bytes) : viewer.decode(forLibrary(bytes));
+function decodeValidatedZeroCopy(bytes: Bytes): unknown {
+  return hasProtoKey ? decodeValidated(bytes) : viewer.decode(forLibrary(bytes));
 }
 
 /** `fromEntries` defines the properties, so no key can set a prototype. */
@@ -191,11 +191,11 @@ function forLibrary(bytes: Bytes): Bytes {
   return concat([...parts, bytes.subarray(copied)]);
 }
 
-function losesMark(bytes: Bytes, at: number, length: number): boolean {
-  return length > exactTextBytesMax && standsAt(bytes, at, byteOrderMark);
+function losesByteOrderMark(bytes: Bytes, at: number, length: number): boolean {
+  return length > exactTextBytesMax && matchesAt(bytes, at, byteOrderMark);
 }
 
-function standsAt(bytes: Bytes, at: number, wanted: readonly number[]): boolean {
+function matchesAt(bytes: Bytes, at: number, wanted: readonly number[]): boolean {
   for (let offset = 0; offset < wanted.length; offset++) if (bytes[at + offset] !== wanted[offset]) return false;
   return true;
 }
@@ -207,8 +207,8 @@ interface Violation {
 
 /**
  * The library drops a byte order mark from the beginning of a longer text. A command would then
- * name another row than the one whose permissions were checked. So the text gets a second mark to
- * lose.
+ * name another row than the one whose permissions were checked. So a second mark is inserted, which
+ * the library drops instead.
  */
 const exactTextBytesMax = 64;
 const byteOrderMark = [0xef, 0xbb, 0xbf];
@@ -264,8 +264,8 @@ function findViolation(bytes: Bytes, nesting = depthMax): Violation | undefined 
       case 2:
       case 3:
         if (argument > end - at) return { at, what: "a string is longer than the remaining input" };
-        if (major === 3 && losesMark(bytes, at, argument)) markedTexts.push({ headAt, at, length: argument });
-        if (key && argument === protoKey.length && standsAt(bytes, at, protoKey)) hasProtoKey = true;
+        if (major === 3 && losesByteOrderMark(bytes, at, argument)) markedTexts.push({ headAt, at, length: argument });
+        if (key && argument === protoKey.length && matchesAt(bytes, at, protoKey)) hasProtoKey = true;
         at += argument;
         break;
       case 4:

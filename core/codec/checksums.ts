@@ -12,7 +12,10 @@ function firstTable(): Int32Array {
   });
 }
 
-/** As `table`, when one more byte follows. Every start computes this, so it takes whole bytes. */
+/**
+ * Derives the table for one more following byte. It works on bytes instead of bits, because it runs
+ * at every startup.
+ */
 function nextTable(table: Int32Array): Int32Array {
   return table.map((remainder) => (after0[remainder & 255] as number) ^ (remainder >>> 8));
 }

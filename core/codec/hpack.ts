@@ -17,7 +17,7 @@ function encodeText(value: string): readonly Bytes[] {
   return [encodeInteger(bytes.length), bytes];
 }
 
-/** An integer whose first byte has seven bits for it. */
+/** Encodes an integer with a 7-bit prefix (RFC 7541, section 5.1). */
 function encodeInteger(value: number): Bytes {
   if (value < 127) return Uint8Array.of(value);
   const bytes = [127];
@@ -33,25 +33,25 @@ export function decodeHeaders(block: Bytes): readonly Header[] {
   const headers: Header[] = [];
   while (!reader.done) {
     const first = reader.peek();
-    if (first >= 0x80) headers.push(known(reader.integer(7)));
+    if (first >= 0x80) headers.push(staticEntry(reader.integer(7)));
     // The sender changes the size of its dynamic table, which stays empty.
     else if (first >= 0x20 && first < 0x40) reader.integer(5);
     else {
       const index = reader.integer(first >= 0x40 ? 6 : 4);
-      const name = index === 0 ? reader.text() : known(index)[0];
+      const name = index === 0 ? reader.text() : staticEntry(index)[0];
       headers.push([name, reader.text()]);
     }
   }
   return headers;
 }
 
-function known(index: number): Header {
+function staticEntry(index: number): Header {
   const header = staticTable[index - 1];
   if (header === undefined) throw new Malformed(`HTTP/2 header index ${index} is not in the HPACK static table`);
   return header;
 }
 
-/** Every header is far shorter. */
+/** Limits lengths and indexes. Real headers are far shorter. */
 const integerMax = 1 << 20;
 
 class BlockReader {
@@ -72,12 +72,12 @@ class BlockReader {
     return byte;
   }
 
-  /** An integer of which the first byte has the lowest `bits` bits. */
+  /** Reads an integer with a prefix of `bits` bits (RFC 7541, section 5.1). */
   integer(bits: number): number {
-    const most = 2 ** bits - 1;
-    let value = this.peek() & most;
+    const prefixMax = 2 ** bits - 1;
+    let value = this.peek() & prefixMax;
     this.#at++;
-    if (value < most) return value;
+    if (value < prefixMax) return value;
     for (let factor = 1; ; factor *= 128) {
       const byte = this.peek();
       this.#at++;

@@ -56,8 +56,8 @@ const decodedBetweenPauses = 128 * 1024;
  * position and length. So even if a few kilobytes unpack to megabytes, that costs no more than
  * copying the megabytes.
  *
- * `charge` hears of the bytes that were unpacked since its last call, before each pause and at the
- * end. It may throw.
+ * `charge` is called with the number of bytes that were unpacked since its last call, before each
+ * pause and at the end. It may throw.
  */
 export function* lzwDecodeInSteps(
   packed: Bytes,
@@ -136,7 +136,8 @@ class Encoder {
   readonly #packed: BitWriter;
   /**
    * A hash table with linear probing, as in Go's compress/lzw. An entry has a prefix code, a byte
-   * and their code, in 12, 8 and 12 bits, and is 0 while it is free. At least half of them are.
+   * and their code, in 12, 8 and 12 bits, and is 0 while it is free. At least half of the entries
+   * are free.
    */
   readonly #table: Int32Array;
   #width = widthMin;

@@ -94,7 +94,7 @@ const bytesPerValue = 4;
 const pieceBytesMin = 32 * 1024;
 /** Up to this length, a loop over ASCII is faster than a call of the text encoder or decoder. */
 const shortMax = 128;
-/** A field is found by comparing the keys in a map with at most this many, and else by a hash. */
+/** Maps with at most this many keys are searched linearly. Larger ones use a hash table. */
 const comparedKeysMax = 32;
 
 /**
@@ -493,7 +493,7 @@ export class LazyDecodedMap implements ValueMap {
     return at === undefined ? this.#asMap().get(key) : at < 0 ? undefined : this.#valueAt(at);
   }
 
-  /** Like `get`, but may return raw values as text, which spares their views. */
+  /** Like `get`, but may return raw values as text, which avoids allocating views. */
   getText(key: string): TextOrValue | undefined {
     const at = this.#find(key);
     return at === undefined ? this.#asMap().get(key) : at < 0 ? undefined : this.#textAt(at);
@@ -534,7 +534,7 @@ export class LazyDecodedMap implements ValueMap {
     return this.entries();
   }
 
-  /** The first slot of the entry, or -1 if there is none. Undefined if a hash must decide. */
+  /** The first slot of the entry, or -1 if there is none. Undefined if `#asMap` is needed. */
   #find(key: string): number | undefined {
     const { input, slots } = this;
     const { length } = key;
@@ -766,7 +766,7 @@ function sortedNames(fields: Struct): string[] {
     names.push(name);
     last = name;
   }
-  // The structs that fill long lists are written in order, which spares this.
+  // The structs that fill long lists are written in order, so they need no sorting.
   return isSorted ? names : names.sort();
 }
 

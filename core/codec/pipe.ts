@@ -7,8 +7,8 @@ import type { ByteSource } from "./value-stream.ts";
  * a time. A write resolves when the reader has taken its piece.
  */
 export class Pipe implements ByteSource {
-  #piece: { readonly bytes: Bytes; readonly taken: () => void; readonly refuse: (reason: unknown) => void } | undefined;
-  #reader: { readonly give: (bytes: Bytes | undefined) => void; readonly refuse: (reason: unknown) => void } | undefined;
+  #piece: { readonly bytes: Bytes; readonly resolve: () => void; readonly reject: (reason: unknown) => void } | undefined;
+  #reader: { readonly resolve: (bytes: Bytes | undefined) => void; readonly reject: (reason: unknown) => void } | undefined;
   /**
    * Set by the writer when nothing more will come. `failure` is the reason if the content is
    * incomplete.
@@ -25,24 +25,24 @@ export class Pipe implements ByteSource {
     const reader = this.#reader;
     if (reader !== undefined) {
       this.#reader = undefined;
-      reader.give(bytes);
+      reader.resolve(bytes);
       return Promise.resolve();
     }
-    return new Promise((taken, refuse) => {
-      this.#piece = { bytes, taken, refuse };
+    return new Promise((resolve, reject) => {
+      this.#piece = { bytes, resolve, reject };
     });
   }
 
   end(): void {
     this.#end ??= {};
-    this.#reader?.give(undefined);
+    this.#reader?.resolve(undefined);
     this.#reader = undefined;
   }
 
   /** Ends the content with an error, because it is incomplete. Reads reject from now on. */
   fail(failure: unknown): void {
     this.#end ??= { failure };
-    this.#reader?.refuse(failure);
+    this.#reader?.reject(failure);
     this.#reader = undefined;
   }
 
@@ -51,19 +51,19 @@ export class Pipe implements ByteSource {
     const piece = this.#piece;
     if (piece !== undefined) {
       this.#piece = undefined;
-      piece.taken();
+      piece.resolve();
       return Promise.resolve(piece.bytes);
     }
     if (this.#end !== undefined) return "failure" in this.#end ? Promise.reject(this.#end.failure) : Promise.resolve(undefined);
-    return new Promise((give, refuse) => {
-      this.#reader = { give, refuse };
+    return new Promise((resolve, reject) => {
+      this.#reader = { resolve, reject };
     });
   }
 
   /** Tells the writer that nothing more will be read. */
   abandon(reason: unknown): void {
     this.#abandoned ??= { reason };
-    this.#piece?.refuse(reason);
+    this.#piece?.reject(reason);
     this.#piece = undefined;
   }
 }

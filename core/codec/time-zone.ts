@@ -23,8 +23,7 @@ export function readZoneFile(file: Bytes): TimeZone | undefined {
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength);
   try {
     if (text(file.subarray(0, 4)) !== "TZif" || view.getUint8(4) < 0x32) return undefined;
-    // The first block has times of 32 bits, for readers that know no better. The second one has
-    // all.
+    // Skip the first block, which has 32-bit times for old readers. The second has 64-bit times.
     const first = readCounts(view, 0);
     const start = headerBytes + blockBytes(first, 4);
     return readBlock(file, view, start, readCounts(view, start));
@@ -117,14 +116,14 @@ export function parsePosixTzRule(written: string): TimeZone | undefined {
       const { year } = calendarDate(Math.floor((moment / 1000 + standard.seconds) / daySeconds));
       const from = changeAt(begins, year) - standard.seconds * 1000;
       const until = changeAt(ends, year) - summerTime.seconds * 1000;
-      // In the south, summer time lasts over the turn of the year.
+      // In the southern hemisphere, summer time spans the new year.
       const isSummer = from < until ? moment >= from && moment < until : moment >= from || moment < until;
       return isSummer ? summerTime : standard;
     },
   };
 }
 
-/** In a rule, offsets count towards the west. */
+/** In a POSIX rule, a positive offset is west of UTC. */
 function offsetOf(name: string | undefined, west: string | undefined): LocalOffset | undefined {
   const seconds = secondsOf(west ?? "");
   return seconds === undefined || name === undefined ? undefined : { seconds: 0 - seconds, name: bare(name) };

@@ -36,7 +36,7 @@ const bufferCopies = 2;
 /** The memory of a decoded value, and that of a map or a list. Each may arrive as one byte. */
 const decodedValueBytes = 80;
 const decodedContainerBytes = 512;
-/** So much is decoded in less than a millisecond. */
+/** Decoding this many bytes takes less than a millisecond. */
 const decodedAtOnceBytesMax = 1024 * 1024;
 
 /**
@@ -246,8 +246,9 @@ export class ValueReader {
   }
 
   /**
-   * Copies only a small part, which would keep the whole buffer in memory. Releases the buffer if
-   * it is empty: the next value may take long to arrive, and there may be thousands of streams.
+   * Returns a view of a large part, but a copy of a small one, whose view would keep the whole
+   * buffer in memory. Releases the buffer if it is empty: the next value may take long to arrive,
+   * and there may be thousands of streams.
    */
   #cut(length: number): Bytes {
     const start = this.#start;

@@ -22,15 +22,15 @@ export interface CaConfiguration {
 export interface ParsedCaSettings {
   readonly leafTtl: Millis;
   readonly intermediateTtl: Millis;
-  /** For the next root that the CA makes for itself. */
+  /** For the next root that the CA generates. */
   readonly rootTtl: Millis;
-  /** Of the keys that the CA makes for itself. */
+  /** The type and size of the keys that the CA generates. */
   readonly keyKind: KeyKind;
-  /** PEM or "", as is the next. */
+  /** `privateKey` and `rootCert` are PEM, or "" if not set. */
   readonly privateKey: string;
   readonly rootCert: string;
   readonly crossSigns: boolean;
-  /** 0 sets no limit, here and in the next. */
+  /** For `perSecondMax` and `concurrentMax`, 0 means no limit. */
   readonly perSecondMax: number;
   readonly concurrentMax: number;
 }
@@ -66,13 +66,13 @@ export function parseCaSettings({ provider, config }: CaConfiguration): ParsedCa
   try {
     if (JSON.stringify(config).length > configLengthMax) throw new Error(`Config is longer than ${configLengthMax} characters`);
     if (isDeeperThan(freeFormDepthMax + 1, config)) throw new Error(`Config is nested deeper than ${freeFormDepthMax} levels`);
-    return checked(decoded(config));
+    return requireValid(decodeSettings(config));
   } catch (error) {
     throw rejected(`error configuring provider: ${messageOf(error)}`);
   }
 }
 
-/** The reason why a configuration cannot be used, or undefined. Does not look into keys. */
+/** The reason why a configuration cannot be used, or undefined. Does not parse keys. */
 export function validateCaConfiguration(configuration: CaConfiguration): string | undefined {
   try {
     parseCaSettings(configuration);
@@ -89,7 +89,7 @@ function validateProvider(provider: string): string | undefined {
 }
 
 /** As in Consul, the case of a key does not matter, and a number may come as text. */
-function decoded(config: JsonObject): ParsedCaSettings {
+function decodeSettings(config: JsonObject): ParsedCaSettings {
   const given = new Map(Object.entries(config).map(([key, value]) => [key.toLowerCase(), value]));
   function read<Value>(key: string, convert: (value: Json) => Value, missing: Value): Value {
     const value = config[key] ?? given.get(key.toLowerCase()) ?? null;
@@ -116,7 +116,7 @@ function decoded(config: JsonObject): ParsedCaSettings {
   };
 }
 
-function checked(settings: ParsedCaSettings): ParsedCaSettings {
+function requireValid(settings: ParsedCaSettings): ParsedCaSettings {
   const { leafTtl, intermediateTtl, rootTtl, privateKey, rootCert } = settings;
   const { type, bits } = settings.keyKind;
   const tooShort = "Intermediate Cert TTL must be greater or equal than";
@@ -140,7 +140,7 @@ function checked(settings: ParsedCaSettings): ParsedCaSettings {
   return settings;
 }
 
-/** A number counts nanoseconds. */
+/** A plain number is in nanoseconds. */
 function duration(value: Json): Millis {
   if (typeof value !== "string") return amount(value) / 1e6;
   const parsed = parseDuration(value);

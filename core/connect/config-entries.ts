@@ -113,7 +113,8 @@ export function canonicalEntryName(kind: EntryKind, name: string): string {
 }
 
 /**
- * A secondary datacenter of Consul copies an entry when this has changed. Consul's values differ.
+ * A secondary datacenter of Consul replicates an entry when this hash changes. Consul computes a
+ * different hash for the same entry.
  */
 export function hashOf(entry: ConfigEntry): bigint {
   return BigInt(`0x${formatHash(hashString(jsonWithSortedKeys(entry)))}`);

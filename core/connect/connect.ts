@@ -4,8 +4,8 @@
  *   `consul tls`         the operator's, in files ──────────► servers, clients and the command line
  *   the Connect plugin   the servers' own, in the catalog ──► services, and clients with `auto_encrypt`
  *
- * Only the operator's CA ever signs the name of a server. spiffe.ts has the identities in the
- * certificates of the servers' own, and ca-settings.ts has its configuration.
+ * Only the operator's CA ever signs the name of a server. spiffe.ts has the identities that the
+ * Connect CA signs, and ca-settings.ts has that CA's configuration.
  */
 import type { Validity } from "../ports/certificates.ts";
 import type { Millis } from "../types/ids.ts";
@@ -20,7 +20,10 @@ export function validityForDays({ now, days }: { readonly now: number; readonly 
   return { notBefore: now - backdating, notAfter: now + days * day };
 }
 
-/** Like {@link validityForDays}, but `ttl` includes the backdating, as in Consul's leaves. */
+/**
+ * Like {@link validityForDays}, but `ttl` includes the backdating, as in Consul's leaf
+ * certificates.
+ */
 export function validityForTtl(now: number, ttl: Millis): Validity {
   return { notBefore: now - backdating, notAfter: now - backdating + ttl };
 }

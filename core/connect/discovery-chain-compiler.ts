@@ -1,4 +1,4 @@
-/** Makes the chain of a service (discovery-chain.ts) from config entries. */
+/** Compiles the chain of a service (discovery-chain.ts) from config entries. */
 
 import { type AgentError, rejected } from "../errors/errors.ts";
 import { parseDuration } from "../go/duration.ts";
@@ -19,7 +19,7 @@ import {
 } from "./discovery-chain.ts";
 
 const routableProtocols: ReadonlySet<string> = new Set(["http", "http2", "grpc"]);
-const usualConnectTimeout = "5s";
+const connectTimeoutDefault = "5s";
 /** Long names are copied into many nodes, so they count as several steps. */
 const charactersPerStep = 128;
 
@@ -40,7 +40,7 @@ export function compileChain(
   return { chain: compiler.chain(), steps: compiler.steps };
 }
 
-/** The methods for nodes add the node and all behind it, and return its key. */
+/** `#router`, `#splitter` and `#resolver` add a node and its successors, and return its key. */
 class Compiler {
   steps = 0;
   readonly #request: ChainRequest;
@@ -92,7 +92,7 @@ class Compiler {
     const home = this.#refOf(service);
     const router = this.#routing("service-router", service);
     if (router === undefined) return this.#splitter(home, []);
-    this.#agreeOnProtocol(service);
+    this.#requireSameProtocol(service);
     const Name = nodeName(service);
     const last: Route = {
       Match: { HTTP: { PathPrefix: "/" } },
@@ -100,7 +100,7 @@ class Compiler {
     };
     const Routes = [...(router.Routes ?? []), last].map((Definition) => ({
       Definition,
-      NextNode: this.#splitter(moved(home, Definition.Destination), [`router:${Name}`]),
+      NextNode: this.#splitter(rewriteTarget(home, Definition.Destination), [`router:${Name}`]),
     }));
     return this.#add({ Type: "router", Name, Routes });
   }
@@ -119,7 +119,7 @@ class Compiler {
     return this.#add({ Type: "splitter", Name, Splits, ...(LoadBalancer && { LoadBalancer }) });
   }
 
-  /** Merges splitters behind this one into it. Undefined if calls to the place are not split. */
+  /** Flattens nested splitters into one list. Undefined if no splitter applies to the target. */
   #splits({ Service: service, ServiceSubset }: TargetRef, path: readonly string[]): readonly ChainSplit[] | undefined {
     const splitter = ServiceSubset === undefined ? this.#routing("service-splitter", service) : undefined;
     if (splitter === undefined) return undefined;
@@ -130,11 +130,11 @@ class Compiler {
     return (splitter.Splits ?? []).flatMap((definition) => {
       const { Weight = 0, Namespace: _, Partition: __, ...destination } = definition;
       this.#step(key);
-      const next = moved(this.#refOf(service), destination);
+      const next = rewriteTarget(this.#refOf(service), destination);
       const inner = next.Service === service ? undefined : this.#splits(next, further);
       if (inner === undefined) return this.#split(definition, Weight, this.#resolver(next));
       return inner.map((each) =>
-        this.#split(inheriting(definition, each.Definition), shareOf(Weight, each.Weight ?? 0), each.NextNode),
+        this.#split(mergeSplits(definition, each.Definition), shareOf(Weight, each.Weight ?? 0), each.NextNode),
       );
     });
   }
@@ -147,11 +147,11 @@ class Compiler {
   #resolver(requested: TargetRef): string {
     const { ref, resolver, Target, ConnectTimeout } = this.#target(requested);
     if (this.#nodes.has(`resolver:${Target}`)) return `resolver:${Target}`;
-    const failover = member(resolver.Failover, ref.ServiceSubset) ?? member(resolver.Failover, "*");
+    const failover = ownValue(resolver.Failover, ref.ServiceSubset) ?? ownValue(resolver.Failover, "*");
     const Policy = this.#find("proxy-defaults", "global")?.FailoverPolicy;
     const wanted = failover?.Targets ?? failover?.Datacenters?.map((Datacenter) => ({ ...failover, Datacenter })) ?? [failover];
     const Targets = wanted.flatMap((target) => {
-      const next = moved(ref, target);
+      const next = rewriteTarget(ref, target);
       this.#step(Target);
       // The failover of a failover target does not count.
       return idOf(next) === Target ? [] : this.#target(next).Target;
@@ -173,11 +173,11 @@ class Compiler {
     });
   }
 
-  /** Adds the target at which calls to a place end. */
+  /** Follows the redirects of `requested`, and adds the final target. */
   #target(requested: TargetRef) {
     const { ref, resolver } = this.#followRedirects(requested);
     const { Service, ServiceSubset, Namespace, Datacenter, Peer } = ref;
-    const Subset = member(resolver.Subsets, ServiceSubset);
+    const Subset = ownValue(resolver.Subsets, ServiceSubset);
     if (ServiceSubset !== undefined && Subset === undefined)
       throw rejected(`service ${goQuote(Service)} does not have a subset named ${goQuote(ServiceSubset)}`);
     const defaults = Peer ? undefined : this.#find("service-defaults", Service);
@@ -193,7 +193,7 @@ class Compiler {
     const override = positive(this.#request.overrides.OverrideConnectTimeout);
     const ConnectTimeout = this.#overridden(
       "OverrideConnectTimeout",
-      positive(resolver.ConnectTimeout) ?? usualConnectTimeout,
+      positive(resolver.ConnectTimeout) ?? connectTimeoutDefault,
       override,
     );
     const transparent = { ...this.#find("proxy-defaults", "global")?.TransparentProxy, ...defaults?.TransparentProxy };
@@ -218,11 +218,11 @@ class Compiler {
       this.#step(id);
       // The entries of this cluster say nothing about the services of a peer.
       if (ref.Peer) return { ref, resolver: {} };
-      this.#agreeOnProtocol(ref.Service);
+      this.#requireSameProtocol(ref.Service);
       if (visited.has(id)) throw rejected(`detected circular resolver redirect: [${[...visited, id].join(" -> ")}]`);
       visited.add(id);
       const resolver: Resolver = this.#find("service-resolver", ref.Service) ?? {};
-      const redirected = moved(ref, resolver.Redirect);
+      const redirected = rewriteTarget(ref, resolver.Redirect);
       if (idOf(redirected) !== id) ref = redirected;
       else if (ref.ServiceSubset === undefined && resolver.DefaultSubset !== undefined)
         ref = { ...ref, ServiceSubset: resolver.DefaultSubset };
@@ -235,7 +235,9 @@ class Compiler {
     return this.#overridden("OverrideMeshGateway", own?.Mode ?? "", this.#request.overrides.OverrideMeshGateway?.Mode);
   }
 
-  /** A caller that insists on a protocol without requests gets neither routers nor splitters. */
+  /**
+   * Routers and splitters are ignored if the caller overrides the protocol with one such as tcp.
+   */
   #routing<Kind extends "service-router" | "service-splitter">(kind: Kind, service: string): ConfigEntry<Kind> | undefined {
     const entry = this.#find(kind, service);
     if (entry === undefined || routableProtocols.has(this.#request.overrides.OverrideProtocol ?? "http")) return entry;
@@ -243,7 +245,7 @@ class Compiler {
     return undefined;
   }
 
-  #agreeOnProtocol(service: string): void {
+  #requireSameProtocol(service: string): void {
     const protocol = protocolOf(this.#find, service);
     this.#step(protocol);
     this.#protocol ||= protocol;
@@ -277,8 +279,10 @@ class Compiler {
   }
 }
 
-/** A subset belongs to its service, so a move to another service forgets it. */
-function moved(from: TargetRef, to: ResolverTarget = {}): TargetRef {
+/**
+ * Applies the fields of `to`. A subset belongs to its service, so changing the service drops it.
+ */
+function rewriteTarget(from: TargetRef, to: ResolverTarget = {}): TargetRef {
   const { Service = from.Service, Namespace = from.Namespace, Partition = from.Partition, Peer = from.Peer } = to;
   if (Peer) return { Service, Namespace, Partition, Peer };
   const ServiceSubset = to.ServiceSubset ?? (Service === from.Service ? from.ServiceSubset : undefined);
@@ -295,8 +299,8 @@ function nodeName(service: string): string {
   return `${service}.default.default`;
 }
 
-/** A split behind another one changes the headers as both do. Its own values win. */
-function inheriting(outer: Split, inner: Split): Split {
+/** Merges the header modifiers of nested splits. The inner split's values take precedence. */
+function mergeSplits(outer: Split, inner: Split): Split {
   const merged = (["RequestHeaders", "ResponseHeaders"] as const).map((field) => {
     const first: HeaderModifiers | undefined = outer[field];
     const second: HeaderModifiers | undefined = inner[field];
@@ -312,8 +316,8 @@ function shareOf(outer: number, inner: number): number {
   return round(fround(fround(fround(fround(outer) * fround(inner)) / 100) * 100)) / 100;
 }
 
-/** A subset may be called "constructor". */
-function member<Value>(map: Readonly<Record<string, Value>> | undefined, key: string | undefined): Value | undefined {
+/** Ignores inherited properties, because a subset may be called "constructor". */
+function ownValue<Value>(map: Readonly<Record<string, Value>> | undefined, key: string | undefined): Value | undefined {
   return map !== undefined && key !== undefined && Object.hasOwn(map, key) ? map[key] : undefined;
 }
 

@@ -1,10 +1,10 @@
 /**
- * The discovery chain of a service: all config entries that bear on a call to it, as one graph.
+ * The discovery chain of a service: all config entries that affect a call to it, as one graph.
  *
  *   router ──routes──► splitter ──weights──► resolver ──► target, and targets to fail over to
  *
  * Each stage but the resolver may be missing. A chain is data under Consul's key names, in which an
- * empty field is absent. discovery-chain-compiler.ts makes it.
+ * empty field is absent. discovery-chain-compiler.ts builds it.
  */
 
 import {
@@ -88,7 +88,7 @@ export type ChainTarget = {
   readonly Name?: string;
 };
 
-/** The settings of a caller's upstream, which beat those of the entries. */
+/** The settings of a caller's upstream, which override those of the entries. */
 export type ChainOverrides = {
   readonly OverrideMeshGateway?: { readonly Mode: string };
   readonly OverrideProtocol?: string;
@@ -99,7 +99,10 @@ export interface ChainRequest {
   readonly service: string;
   /** The datacenter of targets for which no entry names one. */
   readonly compileIn: string;
-  /** The datacenter of a caller of Consul 1.8, which would take a mesh gateway even within it. */
+  /**
+   * The datacenter of a caller of Consul 1.8, which would otherwise use a mesh gateway for local
+   * targets too.
+   */
   readonly legacyUseIn?: string;
   readonly overrides: ChainOverrides;
 }

@@ -15,13 +15,19 @@ import { deepEqual } from "../values/same.ts";
 import type { ConfigEntry, EntryKind } from "./config-entries.ts";
 import { entryShapes, isEntryKind, unsupportedEntryKinds } from "./entry-schema.ts";
 
-/** A "user" writes HCL blocks and mistypes keys. An "agent" may know more fields than this one. */
+/**
+ * Input from a "user" may have HCL blocks, and an unknown key is an error. Input from an "agent"
+ * may come from a newer version, so unknown keys are ignored.
+ */
 type Author = "user" | "agent";
 
 /** In milliseconds: 285 years. Rounding must not carry a duration beyond Go's 64 bits. */
 const durationMax = 9e12;
 const minute = 60_000;
-/** A longer duration is rounded to minutes. Its nanoseconds would change each time it is read. */
+/**
+ * A longer duration is rounded to minutes. Otherwise floating-point errors would change it each
+ * time it is decoded.
+ */
 const exactDurationMax = 10 * 24 * 60 * minute;
 const errorsShownMax = 32;
 /** A longer key of a map is cut in errors, because each error below it repeats the key. */
@@ -32,7 +38,7 @@ export function decodeEntry(json: Json, author: Author = "user"): ConfigEntry {
   const kind = requireEntryKind(readRawEntryKind(json));
   if (kind !== "mesh") return { Name: "", ...decodeStruct(entryShapes[kind], json, author), Kind: kind } as ConfigEntry;
   // The only entry of this kind has no field for its name.
-  const fields = Object.entries(json as JsonObject).filter(([key, value]) => folded(key) !== "name" || value !== kind);
+  const fields = Object.entries(json as JsonObject).filter(([key, value]) => normalizeKey(key) !== "name" || value !== kind);
   return { ...decodeStruct(entryShapes[kind], Object.fromEntries(fields), author), Kind: kind, Name: kind };
 }
 
@@ -85,7 +91,7 @@ class Decoder {
   value(shape: Shape, given: Json, path: string): Json {
     if (given === null) return zeroOf(shape);
     if (shape.kind === "time") return !this.#isByUser && typeof given === "number" ? given : null;
-    if (shape.kind === "any") return this.#free(given, path, 0);
+    if (shape.kind === "any") return this.#freeForm(given, path, 0);
     if (shape.kind === "list") {
       const items = Array.isArray(given) ? given : isObject(given) && isZeroValue(given) ? [] : [given];
       return items.map((item, at) => this.value(shape.of, item, `${path}[${at}]`));
@@ -105,7 +111,7 @@ class Decoder {
     for (const [key, item] of this.#members(given, path)) {
       const name = fieldNamed(fields, key);
       if (name === undefined) {
-        if (this.#isByUser && !isIgnorable(folded(key), item)) this.unknownKeys.push(prefix + key);
+        if (this.#isByUser && !isIgnorable(normalizeKey(key), item)) this.unknownKeys.push(prefix + key);
         continue;
       }
       const shape = fields[name] as Shape;
@@ -131,11 +137,13 @@ class Decoder {
     return [];
   }
 
-  #free(given: Json, path: string, depth: number): Json {
+  #freeForm(given: Json, path: string, depth: number): Json {
     if (depth > freeFormDepthMax) return this.#fail(`'${path}' is nested deeper than ${freeFormDepthMax} levels`);
-    const inner = (item: Json) => this.#free(item, path, depth + 1);
+    const inner = (item: Json) => this.#freeForm(item, path, depth + 1);
     if (Array.isArray(given))
-      return this.#isByUser && given.length === 1 && isObject(given[0]) ? this.#free(given[0], path, depth) : given.map(inner);
+      return this.#isByUser && given.length === 1 && isObject(given[0])
+        ? this.#freeForm(given[0], path, depth)
+        : given.map(inner);
     if (ArrayBuffer.isView(given)) return this.#outOfRange(path);
     if (isObject(given)) return Object.fromEntries(Object.entries(given).map(([key, item]) => [toWellFormed(key), inner(item)]));
     if (typeof given === "string") return toWellFormed(given);
@@ -172,15 +180,15 @@ class Decoder {
 
 function fieldNamed(fields: StructShape["fields"], key: string): string | undefined {
   if (Object.hasOwn(fields, key)) return key;
-  const foldedKey = folded(key);
-  return Object.keys(fields).find((name) => folded(name) === foldedKey);
+  const normalizedKey = normalizeKey(key);
+  return Object.keys(fields).find((name) => normalizeKey(name) === normalizedKey);
 }
 
 function shownKey(key: string): string {
   return key.length > shownKeyLengthMax ? `${key.slice(0, shownKeyLengthMax)}…` : key;
 }
 
-function folded(key: string): string {
+function normalizeKey(key: string): string {
   return key.toLowerCase().replaceAll("_", "");
 }
 

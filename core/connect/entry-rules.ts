@@ -1,6 +1,7 @@
 /**
- * The rules that a config entry must keep by itself. Each kind yields its faults, and only the
- * first one is reported. The rules of single fields are part of the shapes in entry-schema.ts.
+ * Validates a config entry without regard to other entries. Each validator yields its errors, and
+ * only the first one is reported. The rules of single fields are part of the shapes in
+ * entry-schema.ts.
  */
 
 import { rejected } from "../errors/errors.ts";
@@ -32,10 +33,12 @@ type ValidationErrors = Generator<string, void, undefined>;
 const entryLengthMax = 256 * 1024;
 /** A name is copied for each service that its entry leads to, and a protocol for each upstream. */
 const nameLengthMax = 512;
-/** Each mention of a service multiplies its instances, and each wildcard the whole catalog. */
-const mentionsMax = 64;
+/**
+ * Each listener that names a service repeats its instances, and a wildcard repeats all services.
+ */
+const listenersPerServiceMax = 64;
 const metaMax = { pairs: 64, keyBytes: 128, valueBytes: 512 } as const;
-const usualClockSkewSeconds = 30;
+const clockSkewSecondsDefault = 30;
 const extensionNames = /^builtin\/(?:aws\/lambda|ext-authz|lua|otel-access-logging|property-override|wasm)$/;
 const retryConditions =
   /^(?:5xx|gateway-error|reset|connect-failure|envoy-ratelimited|retriable-4xx|refused-stream|cancelled|deadline-exceeded|internal|resource-exhausted|unavailable)$/;
@@ -67,7 +70,7 @@ export function hasStoredEntryShape(entry: unknown): boolean {
 
 function normalised(entry: ConfigEntry): ConfigEntry {
   if (entry.Kind === "service-defaults") return normalisedDefaults(entry);
-  if (entry.Kind === "jwt-provider") return { ClockSkewSeconds: usualClockSkewSeconds, ...entry };
+  if (entry.Kind === "jwt-provider") return { ClockSkewSeconds: clockSkewSecondsDefault, ...entry };
   if (entry.Kind === "service-intentions" && entry.Sources) return { ...entry, Sources: entry.Sources.map(normalisedSource) };
   if (entry.Kind === "service-router" && entry.Routes)
     return {
@@ -138,7 +141,7 @@ function* validateEntry(entry: ConfigEntry): ValidationErrors {
   if (entry.Kind === "service-intentions") yield* validateIntentions(entry);
 }
 
-/** The rules that a shape states. */
+/** Checks the constraints that the schema declares. */
 function* validateField(shape: Shape, value: Json | undefined, path: string): ValidationErrors {
   if (value === undefined || value === null) {
     if (shape.demand === "required") yield `${path} is required`;
@@ -175,7 +178,7 @@ function* validateServiceDefaults({ Name, UpstreamConfig, Destination }: ConfigE
   if (UpstreamConfig?.Defaults?.Name) yield "UpstreamConfig.Defaults must have no Name";
   for (const [at, { Name = "*" }] of (UpstreamConfig?.Overrides ?? []).entries())
     if (Name === "*") yield `UpstreamConfig.Overrides[${at}].Name must be that of a service`;
-  const isRepeated = repeats();
+  const isRepeated = createDuplicateCheck();
   for (const address of Destination?.Addresses ?? []) {
     if (isRepeated(address) || address.includes("*"))
       yield `Destination.Addresses has a wildcard or a duplicate: ${goQuote(address)}`;
@@ -210,7 +213,7 @@ function* validateIntentions({ Name, Sources = [] }: ConfigEntry<"service-intent
   const partial = "wildcard character '*' cannot be used with partial values";
   if (Name !== "*" && Name.includes("*")) yield `Name: ${partial}`;
   if (Sources.length === 0) yield "At least one source is required";
-  const isRepeated = repeats();
+  const isRepeated = createDuplicateCheck();
   for (const [at, { Name: source = "", Peer = "", Action, Permissions, Description = "", LegacyMeta }] of Sources.entries()) {
     const where = `Sources[${at}]`;
     if (source !== "*" && source.includes("*")) yield `${where}.Name: ${partial}`;
@@ -261,13 +264,13 @@ function* validateHttpMatch({ PathExact, PathPrefix, PathRegex, Methods = [] }: 
     if (path?.startsWith("/") === false) yield `${field} doesn't start with '/': ${goQuote(path)}`;
   if ([PathExact, PathPrefix, PathRegex].filter(Boolean).length > 1)
     yield "should only contain at most one of PathExact, PathPrefix, or PathRegex";
-  const method = Methods.find(repeats());
+  const method = Methods.find(createDuplicateCheck());
   if (method !== undefined) yield `Methods contains ${goQuote(method)} more than once`;
 }
 
 function* validateSplitter({ Name, Splits = [] }: ConfigEntry<"service-splitter">): ValidationErrors {
   if (Splits.length === 0) yield "no splits configured";
-  const isRepeated = repeats();
+  const isRepeated = createDuplicateCheck();
   let hundredths = 0;
   for (const { Service = Name, ServiceSubset = "", Namespace = "", Weight = 0 } of Splits) {
     const destination = `service=${goQuote(Service)}, subset=${goQuote(ServiceSubset)}, namespace=${goQuote(Namespace)}`;
@@ -344,7 +347,7 @@ function* validateSubsetName(name: string): ValidationErrors {
 
 function* validateIngressGateway({ Listeners = [], TLS }: ConfigEntry<"ingress-gateway">): ValidationErrors {
   yield* validateTls(TLS);
-  const isRepeated = repeats();
+  const isRepeated = createDuplicateCheck();
   for (const listener of Listeners) {
     const { Port = 0, Protocol = "", Services = [] } = listener;
     if (isRepeated(Port)) yield `port ${Port} declared on two listeners`;
@@ -358,11 +361,12 @@ function* validateIngressGateway({ Listeners = [], TLS }: ConfigEntry<"ingress-g
         yield "Host '*' is not allowed when TLS is enabled, all hosts must be valid DNS records to add as a DNSSAN";
     }
   }
-  const mentions = new Map<string, number>();
+  const listenerCounts = new Map<string, number>();
   for (const { Name } of Listeners.flatMap(({ Services = [] }) => Services)) {
-    const count = 1 + (mentions.get(foldCase(Name)) ?? 0);
-    if (count > mentionsMax) yield `Service ${goQuote(Name)} may be on at most ${mentionsMax} listeners of one gateway`;
-    mentions.set(foldCase(Name), count);
+    const count = 1 + (listenerCounts.get(foldCase(Name)) ?? 0);
+    if (count > listenersPerServiceMax)
+      yield `Service ${goQuote(Name)} may be on at most ${listenersPerServiceMax} listeners of one gateway`;
+    listenerCounts.set(foldCase(Name), count);
   }
 }
 
@@ -373,8 +377,8 @@ function* validateListener(
   if (Protocol === "tcp" && Services.length > 1) yield "Multiple services per listener are only supported for L7 protocols";
   yield* validateTls(TLS);
   const sds = { ...ofGateway?.SDS, ...TLS?.SDS };
-  const isRepeated = repeats();
-  const isNamedAgain = repeats();
+  const isRepeated = createDuplicateCheck();
+  const isNamedAgain = createDuplicateCheck();
   for (const { Name, Hosts, TLS: own, RequestHeaders = {}, ResponseHeaders = {} } of Services) {
     const { ClusterName, CertResource } = { ...sds, ...own?.SDS };
     if (!ClusterName !== !CertResource) yield "TLS.SDS needs both a ClusterName and a CertResource";
@@ -399,7 +403,7 @@ function* validateHost(host: string): ValidationErrors {
 }
 
 function* validateTerminatingGateway({ Services = [] }: ConfigEntry<"terminating-gateway">): ValidationErrors {
-  const isRepeated = repeats();
+  const isRepeated = createDuplicateCheck();
   for (const { Name, CAFile, CertFile, KeyFile } of Services) {
     if (!Name) yield "Service name cannot be blank.";
     else if (isRepeated(Name)) yield `Service ${goQuote(Name)} was specified more than once within a namespace`;
@@ -409,7 +413,7 @@ function* validateTerminatingGateway({ Services = [] }: ConfigEntry<"terminating
 }
 
 /** Returns a test that is true for a value that it has seen before. */
-function repeats(): (value: string | number) => boolean {
+function createDuplicateCheck(): (value: string | number) => boolean {
   const seen = new Set<string | number>();
   return (value) => seen.size === seen.add(value).size;
 }

@@ -230,7 +230,7 @@ const headerRule = oneOf({ ...valueTests, Contains: text }, { Name: emitEmpty(ne
 const requestRule = optional({ ...paths, Header: list(headerRule), Methods: methods });
 const permissions = list(struct({ Action: required(action), HTTP: required(requestRule), JWT: jwt }));
 
-/** The parts of an intention that only a proxy for HTTP can obey. */
+/** The parts of an intention that only an L7 proxy can enforce. */
 export const l7IntentionShape: StructShape = struct({ Permissions: permissions, JWT: jwt });
 
 const intentionSource = struct({

@@ -21,7 +21,7 @@ export interface IntentionDraft extends Omit<Intention, "action" | "hash" | "cre
 const textBytesMax = 512;
 const errorsShownMax = 32;
 
-/** Gives a draft without an ID a new one. Throws `rejected` with Consul's text. */
+/** Generates an ID if the draft has none. Throws `rejected` with Consul's text. */
 export function buildIntentionWithId(draft: IntentionDraft, crypto: Crypto, now: EpochMillis): Intention {
   checkLocal(draft);
   const errors = [...validateDraft(draft)].slice(0, errorsShownMax);

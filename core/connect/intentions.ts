@@ -22,16 +22,16 @@ export type IntentionEnds = Readonly<Record<Side, IntentionEnd>>;
 export interface Intention extends IntentionEnds {
   /** A UUID, or "" if the intention was written by names or in an entry. Then it has no times. */
   readonly id: string;
-  /** "deny" if there are permissions, because a whole connection cannot obey them. */
+  /** "deny" if there are permissions, because they cannot be enforced on an L4 connection. */
   readonly action: "allow" | "deny";
   /** Rules about HTTP requests, under Consul's key names. */
   readonly permissions: readonly IntentionPermission[];
-  /** That of the entry. */
+  /** The JWT requirement of the config entry. */
   readonly jwt?: JwtRequirement;
-  /** The place among the sources of the entry. */
+  /** The index in the `Sources` of the config entry. */
   readonly position?: number;
   readonly description: string;
-  /** That of the entry, if there is no ID. */
+  /** For an intention without an ID, this is the `Meta` of the config entry. */
   readonly meta: StringMap;
   /** Consul stores these two, and uses neither. */
   readonly defaultAddress: string;
@@ -89,7 +89,7 @@ function exactParts({ namespace, name }: IntentionEnd): number {
   return namespace === "*" ? 0 : name === "*" ? 1 : 2;
 }
 
-/** The order of all lists. */
+/** The sort order of every list of intentions. */
 export function byPrecedence(left: IntentionEnds, right: IntentionEnds): number {
   const byName = (side: Side) =>
     compareAsUtf8(left[side].namespace, right[side].namespace) || compareAsUtf8(left[side].name, right[side].name);
@@ -104,7 +104,7 @@ export function intentionText(intention: Intention): string {
   return `${ends} (${id && `ID: ${id}, `}Precedence: ${precedenceOf(intention)}, ${effect})`;
 }
 
-/** The action for a whole connection, which can show no JWT. */
+/** The action for an L4 connection. It cannot present a JWT, so a JWT requirement denies it. */
 export function connectionAction({ action, jwt }: Intention): Intention["action"] {
   return jwt?.Providers ? "deny" : action;
 }
@@ -133,7 +133,7 @@ function digest(value: object): Uint8Array<ArrayBuffer> {
 }
 
 /**
- * The intention as Consul 1.8 can obey it: rules about requests become a denial. Undefined for a
+ * Converts an intention for Consul 1.8: L7 permissions become a denial. Undefined for a
  * remote source, which 1.8 would take for a local service.
  */
 export function toLegacyIntention<Row extends Intention>(row: Row): Row | undefined {

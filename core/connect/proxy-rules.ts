@@ -1,5 +1,5 @@
 /**
- * Rules for services that stand in front of others: proxies, gateways, and services with a sidecar.
+ * Validates proxies, gateways, and services with a sidecar.
  * Reports all violations together, in Consul's words.
  */
 import { goQuote } from "../go/text.ts";
@@ -40,8 +40,8 @@ export function validateProxy(service: Service): readonly string[] {
 }
 
 /**
- * Not among the {@link validateProxy}, which servers also apply to what they get from agents of
- * Consul 1.8 and from a followed cluster. Those may have such a service.
+ * This is separate from {@link validateProxy}, which servers also apply to what they get from
+ * agents of Consul 1.8 and from a followed cluster. Those may have a native service without a port.
  */
 export function validateConnectNative(service: Service & { readonly ports?: readonly unknown[] | undefined }): readonly string[] {
   const isReachable = service.port !== 0 || Boolean(service.socketPath) || Boolean(service.ports?.length);

@@ -1,7 +1,7 @@
 /**
  * The central defaults of a proxy. Servers resolve them, and agents merge them into registrations.
  *
- *   registration  beats  service-defaults of the destination  beats  proxy-defaults
+ *   registration  overrides  service-defaults of the destination  overrides  proxy-defaults
  */
 
 import { type Shape, zeroOf } from "../schema/schema.ts";
@@ -90,7 +90,9 @@ function asInGo(shape: Shape, value: Json = zeroOf(shape)): Json {
   );
 }
 
-/** Those of the fields `names` that are set, with "envoy_cluster_json" for "EnvoyClusterJSON". */
+/**
+ * Picks the fields in `names` that are set and not negative, and converts their keys to snake_case.
+ */
 function snakeCased(fields: JsonObject, names: string): JsonObject {
   const set = Object.entries(fields).filter(([name, value]) => names.split(" ").includes(name) && !(Number(value) < 0));
   return Object.fromEntries(set.map(([name, value]) => [name.replace(/(?<=[a-z])(?=[A-Z])/g, "_").toLowerCase(), value]));
@@ -127,7 +129,7 @@ export function withServiceConfig(proxy: JsonObject, config: ServiceConfig): Jso
   const { ProxyConfig: Config = {}, UpstreamConfigs = [], UpstreamIDConfigs = [] } = config;
   const { MeshGateway = {}, Expose = {}, TransparentProxy = {}, AccessLogs = {}, Mode = "", MutualTLSMode = "" } = config;
   const merged = {
-    ...filledIn(proxy, withoutEmpty({ Config, MeshGateway, Expose, TransparentProxy, AccessLogs, Mode, MutualTLSMode })),
+    ...mergeDefaults(proxy, withoutEmpty({ Config, MeshGateway, Expose, TransparentProxy, AccessLogs, Mode, MutualTLSMode })),
     ...(config.EnvoyExtensions && { EnvoyExtensions: config.EnvoyExtensions }),
   } as JsonObject;
   const configs = new Map([
@@ -140,7 +142,7 @@ export function withServiceConfig(proxy: JsonObject, config: ServiceConfig): Jso
     const { mesh_gateway: MeshGateway = merged["MeshGateway"] ?? {}, ...all } = configs.get(service) ?? {};
     // A peer states the protocol of its own services.
     const { protocol: _, ...ofPeer } = all;
-    return filledIn(upstream, withoutEmpty({ Config: upstream["DestinationPeer"] ? ofPeer : all, MeshGateway }));
+    return mergeDefaults(upstream, withoutEmpty({ Config: upstream["DestinationPeer"] ? ofPeer : all, MeshGateway }));
   });
   const stated = new Set(upstreamsOf(proxy).map(serviceOf));
   for (const [key, Config = {}] of merged["Mode"] === "transparent" ? configs : []) {
@@ -155,12 +157,12 @@ export function withServiceConfig(proxy: JsonObject, config: ServiceConfig): Jso
 }
 
 /** Objects merge key by key. As in Consul, an empty value counts as not set. */
-function filledIn(own: JsonObject, defaults: JsonObject): JsonObject {
+function mergeDefaults(own: JsonObject, defaults: JsonObject): JsonObject {
   const merged = new Map<string, Json>(Object.entries(own));
   for (const [key, fallback] of Object.entries(defaults)) {
     const given = merged.get(key) ?? null;
     if (isZeroValue(given)) merged.set(key, fallback);
-    else if (isObject(given) && isObject(fallback)) merged.set(key, filledIn(given, fallback));
+    else if (isObject(given) && isObject(fallback)) merged.set(key, mergeDefaults(given, fallback));
   }
   return Object.fromEntries(merged);
 }

@@ -44,7 +44,7 @@ export function intentionsFromEntry({ Name, Meta = {}, JWT, Sources = [] }: Inte
 }
 
 /**
- * The entry of the rows whose destination has one name. Undefined if they make none.
+ * Builds the entry from rows with the same destination name. Undefined if all are left out.
  *
  * Consul 1.8 took any namespace. As in Consul's own migration, the wildcard counts as the default
  * namespace, where the more exact intention wins, and other namespaces are left out.

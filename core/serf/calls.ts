@@ -35,7 +35,7 @@ const pieceBytesMax = 512;
 const callsMax = 256;
 const repeatInterval: Millis = 250;
 const silenceMax: Millis = 5000;
-/** Ends a call whose callee keeps saying that it is at work. */
+/** Ends a call whose callee keeps reporting that it is still running. */
 const callTimeMax: Millis = 50_000;
 /** No ID of a call is below this, and no ID of an ordinary query of ours reaches it. */
 export const callIdMin = 0x8000_0000;
@@ -43,8 +43,8 @@ export const callIdMin = 0x8000_0000;
 export type CallOutcome =
   | { readonly kind: "completed"; readonly response: Bytes }
   /**
-   * "foreign": the member does not know calls. "busy": this member makes too many. "unreached": the
-   * request was not carried out. "lost": it may have been.
+   * "foreign": the member does not support calls. "busy": this member makes too many. "unreached":
+   * the request was not carried out. "lost": it may have been.
    */
   | { readonly kind: "foreign" | "busy" | "unreached" | "lost" };
 
@@ -158,7 +158,7 @@ export class MemberCalls {
     this.#send("response", call);
   }
 
-  /** Makes room by forgetting the oldest call that is not at work. Undefined if all of them are. */
+  /** Makes room by forgetting the oldest call that is not running. Undefined if all of them are. */
   #admit(fragment: CallFragment): Called | undefined {
     if (this.#called.size >= callsMax) {
       const idle = [...this.#called.values()].find(({ stage }) => stage !== "working");

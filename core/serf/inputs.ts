@@ -8,7 +8,7 @@ import type { MemberEventKind } from "./members.ts";
 /** A datagram of a call (calls.ts). An input goes to `partner`; an event came from there. */
 export interface CallFragment {
   readonly kind: "fragment";
-  /** Only members that do not know calls send "ack". */
+  /** Only members that do not support calls send "ack". */
   readonly way: "request" | "response" | "ack";
   readonly partner: string;
   readonly id: number;
@@ -30,7 +30,7 @@ export type SerfInput =
   /** Announces on behalf of a failed member that it has left. */
   | { readonly kind: "forceLeave"; readonly node: string; readonly prune: boolean }
   | { readonly kind: "tags"; readonly tags: Readonly<Record<string, string>> }
-  /** Asks everyone. `token` identifies the question in the events that follow. */
+  /** Asks everyone. `token` identifies the query in the events that follow. */
   | {
       readonly kind: "query";
       readonly token: number;
@@ -56,7 +56,7 @@ export type SerfEvent =
   /** A query that Serf does not answer itself. */
   | { readonly kind: "query"; readonly name: string; readonly payload: Bytes; readonly from: string; readonly time: number }
   | { readonly kind: "response"; readonly token: number; readonly from: string; readonly payload: Bytes }
-  /** The question is over, and no more answers follow. */
+  /** The query has ended, and no more responses follow. */
   | { readonly kind: "completed"; readonly token: number }
   /**
    * A query has changed the keyring, so far only in memory. The answer waits for the input

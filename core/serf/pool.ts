@@ -184,7 +184,7 @@ const leaveTimeout: Millis = 5000;
 
 interface PendingQuery {
   readonly responses: NodeResponse[];
-  /** Those who were alive at the start. A member that joins later must not count for one. */
+  /** The members that were alive at the start. One that joins later cannot replace them. */
   readonly missing: Set<string>;
   readonly resolve: (responses: readonly NodeResponse[]) => void;
 }

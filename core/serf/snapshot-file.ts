@@ -58,7 +58,8 @@ export async function loadSnapshot(
     if (content === undefined) return undefined;
     const lines = text(content);
     const found = parseSnapshot(lines, options);
-    // A file of Serf is rewritten, so that the next start can tell whether Serf has had it again.
+    // A file of Serf is rewritten, so that the next start can tell whether Serf has written to it
+    // since.
     const whole = lines.endsWith("\n") && found.alive.size < membersMax && !wasContinuedBySerf(lines);
     return { ...found, bytes: content.length, whole };
   } catch (error) {

@@ -69,7 +69,7 @@ const mergedAtOnceMax = 256;
  * iteration of the event loop. Bun does nothing else until a socket has no more packets.
  */
 const packetTimeMax: Millis = 10;
-/** One packet counts for no more, because its time may include a pause such as a collection. */
+/** Caps the time that is counted for one packet, because it may include a garbage collection. */
 const singlePacketTimeMax: Millis = packetTimeMax / 2;
 
 export class GossipDriver {
@@ -291,7 +291,7 @@ export class GossipDriver {
     }
   }
 
-  /** Gives a new stream a slot, if need be that of another that has proved nothing. */
+  /** Gives a new stream a slot, if necessary by evicting one that has sent no valid request. */
   #admit(stream: ByteStream): BudgetedByteSource {
     const { account = unlimitedAccount } = stream;
     this.#inbound.set(

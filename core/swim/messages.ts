@@ -10,7 +10,7 @@ export interface ReplyTo {
   readonly node: string;
 }
 
-/** `sequence` matches an answer to its question. It is a counter of 32 bits, one per process. */
+/** `sequence` matches an ack to its ping. It is a counter of 32 bits, one per process. */
 export interface Ping {
   readonly kind: "ping";
   readonly sequence: number;

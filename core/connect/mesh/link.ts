@@ -1,4 +1,4 @@
-/** The way to an agent's HTTP API. Paths are not yet escaped, and bodies are parsed JSON. */
+/** The transport to an agent's HTTP API. Paths are not yet escaped, and bodies are parsed JSON. */
 
 import { AgentError, rejected } from "../../errors/errors.ts";
 import { type Clock, pause } from "../../ports/clock.ts";
@@ -8,7 +8,7 @@ import type { JsonObject, StringMap } from "../../types/json.ts";
 
 const retryInterval: Millis = 5_000;
 
-/** Sending one twice does no harm. */
+/** Every request is idempotent. */
 interface AgentRequest {
   readonly method: "GET" | "POST" | "PUT";
   readonly path: string;
@@ -19,15 +19,15 @@ interface AgentRequest {
 export interface AgentHttpTransport {
   /** Settles in bounded time. Rejects unless the status is 200. */
   readonly send: (request: AgentRequest) => Promise<unknown>;
-  /** Yields the present answer and then each new one, until `cancel`. May throw. */
+  /** Yields the current response and then each new one, until `cancel`. May throw. */
   readonly watch: (path: string, cancel: Cancel) => AsyncIterable<unknown>;
-  /** Hears the failures that are outlived. */
+  /** Called with each error after which a watch is retried. */
   readonly report: (error: unknown) => void;
 }
 
 /**
- * Waits for the first usable answer, and resolves with a function that returns the latest one.
- * Outlives every failure, so that a certificate is renewed once its token is fixed.
+ * Waits for the first usable response, and resolves with a function that returns the latest one.
+ * Retries after every failure, so that a certificate is renewed once its token is fixed.
  */
 export function watchLatest<Body>(
   { link, clock }: { readonly link: AgentHttpTransport; readonly clock: Clock },
@@ -55,15 +55,15 @@ export function watchLatest<Body>(
 }
 
 /**
- * Lets equal questions share the request that is under way. A burst of connections would otherwise
+ * Merges identical concurrent requests into one. A burst of connections would otherwise
  * exceed the agent's limit for one client.
  */
 export function withSingleFlight(send: AgentHttpTransport["send"]): AgentHttpTransport["send"] {
-  const underWay = new Map<string, Promise<unknown>>();
+  const inFlight = new Map<string, Promise<unknown>>();
   return (request) => {
     const key = JSON.stringify(request);
-    const response = underWay.get(key) ?? send(request).finally(() => underWay.delete(key));
-    underWay.set(key, response);
+    const response = inFlight.get(key) ?? send(request).finally(() => inFlight.delete(key));
+    inFlight.set(key, response);
     return response;
   };
 }

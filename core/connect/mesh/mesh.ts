@@ -4,11 +4,11 @@
  *
  *   out:  targets.ts ─► TCP ─► TLS ─► is the URI that of the target?
  *   in:                 TCP ─► TLS ─► is the URI that of a service? ─► does the agent authorize it?
- *                               └── leaf and roots, which link.ts follows
+ *                               └── leaf and roots, which link.ts watches
  *
  * - Only Connect's roots are trusted, and host names play no part.
  * - Every handshake goes through the port `Tls`, which fixes what a runtime fails to verify.
- * - An error never allows.
+ * - Any error denies the connection.
  */
 
 import { AgentError } from "../../errors/errors.ts";
@@ -60,7 +60,7 @@ export class ConnectService {
   readonly #leaf: () => Leaf;
   readonly #roots: () => Roots;
 
-  /** Waits for the certificates, and follows them until `cancel`. Rejects only if cancelled. */
+  /** Waits for the certificates, and watches them until `cancel`. Rejects only if cancelled. */
   static async join(options: ConnectServiceOptions, service: string, cancel: Cancel): Promise<ConnectService> {
     const [leaf, roots] = await Promise.all([
       watchLatest<Leaf>(options, leafCertificateApiPath(service), cancel, (body) => Boolean(body.CertPEM && body.PrivateKeyPEM)),
@@ -86,7 +86,7 @@ export class ConnectService {
   tlsOptions(timeout: Millis): TlsOptions {
     const { CertPEM: certificatePem, PrivateKeyPEM: keyPem } = this.#leaf();
     const caPem = this.#roots().Roots.map((root) => root.RootCert);
-    // Consul's proxy offers "h2" whatever it carries, so a server must not negotiate.
+    // Consul's proxy offers "h2" for any traffic, so a server must not use ALPN.
     return { certificatePem, keyPem, caPem, verifyPeer: true, protocols: [], timeout };
   }
 
@@ -95,7 +95,7 @@ export class ConnectService {
     return resolveDialTargets(this.#send, this.#options.random, destination);
   }
 
-  /** Connects to the first target that proves its name. Rejects with the first failure. */
+  /** Connects to the first target whose certificate matches. Rejects with the first failure. */
   async dial(targets: readonly DialTarget[], timeout: Millis, cancel: Cancel): Promise<ByteStream> {
     let failure: unknown;
     for (const target of targets) {
@@ -108,7 +108,9 @@ export class ConnectService {
     throw failure ?? refused("no healthy instances found");
   }
 
-  /** Starts TLS, and rejects unless the target proves its name. The caller then closes `plain`. */
+  /**
+   * Starts TLS. Rejects if the certificate does not match, and the caller must then close `plain`.
+   */
   async secure(plain: ByteStream, target: DialTarget, timeout: Millis): Promise<ByteStream> {
     const secure = await this.#options.tls.wrap(plain, "client", this.tlsOptions(timeout));
     const shown = this.#identify(secure.peer);
@@ -116,7 +118,9 @@ export class ConnectService {
     throw refused(`peer certificate mismatch got ${serviceUri(shown)}, want ${serviceUri({ ...shown, ...target })}`);
   }
 
-  /** Asks the agent about a caller. Rejects if that is no service, or if the agent fails. */
+  /**
+   * Asks the agent to authorize a caller. Rejects if it is not a service, or if the agent fails.
+   */
   async authorize(peer: PeerCertificate | undefined): Promise<Verdict> {
     const caller = this.#identify(peer);
     const body = { Target: this.service, ClientCertURI: serviceUri(caller) };
@@ -139,7 +143,9 @@ export class ConnectService {
     }
   }
 
-  /** Older servers check the permissions for one URI only, so a second proves nothing. */
+  /**
+   * Older servers check the permissions for one URI only, so a certificate with several is refused.
+   */
   #identify(peer: PeerCertificate | undefined): ServiceId {
     const [uri = "", ...others] = peer?.uris() ?? [];
     const id = parseSpiffe(uri);

@@ -9,7 +9,7 @@ const targetsMax = 3;
 export interface Destination {
   readonly kind: "service" | "prepared_query";
   readonly name: string;
-  /** "": that of the agent. */
+  /** "" means the datacenter of the agent. */
   readonly datacenter: string;
 }
 
@@ -37,7 +37,7 @@ interface Found {
   readonly Nodes: readonly Row[] | null;
 }
 
-/** Draws the instances of a service by their weights. A prepared query gives its own order. */
+/** Picks a service's instances at random, by weight. A prepared query keeps its own order. */
 export async function resolveDialTargets(
   send: AgentHttpTransport["send"],
   random: Random,
@@ -46,15 +46,22 @@ export async function resolveDialTargets(
   const { kind, name, datacenter } = destination;
   const get = (path: string, query: object) =>
     send({ method: "GET", path, query: { ...query, stale: "", ...(datacenter !== "" && { dc: datacenter }) } });
-  if (kind === "prepared_query") return firstOf((await get(`/v1/query/${name}/execute`, { connect: "true" })) as Found);
+  if (kind === "prepared_query") return firstTargets((await get(`/v1/query/${name}/execute`, { connect: "true" })) as Found);
   const rows = (await get(`/v1/health/connect/${name}`, { passing: "1", cached: "" })) as readonly Row[];
   // Efraimidis and Spirakis, "Weighted random sampling with a reservoir".
-  const lots = rows.map((row) => ({ row, lot: randomBetween(random, 0, 1) ** (1 / (row.Service.Weights?.Passing || 1)) }));
-  return firstOf({ Service: name, Datacenter: datacenter, Nodes: lots.sort((a, b) => b.lot - a.lot).map(({ row }) => row) });
+  const keyed = rows.map((row) => ({ row, key: randomBetween(random, 0, 1) ** (1 / (row.Service.Weights?.Passing || 1)) }));
+  return firstTargets({
+    Service: name,
+    Datacenter: datacenter,
+    Nodes: keyed.sort((a, b) => b.key - a.key).map(({ row }) => row),
+  });
 }
 
-/** Leaves out gateways, and other spellings, whose certificates do not have the wanted name. */
-function firstOf({ Service: service, Datacenter, Nodes }: Found): readonly DialTarget[] {
+/**
+ * Leaves out gateways, and names that differ in case, because their certificates do not have the
+ * wanted name.
+ */
+function firstTargets({ Service: service, Datacenter, Nodes }: Found): readonly DialTarget[] {
   return (Nodes ?? [])
     .filter(({ Service }) => (Service.Proxy?.DestinationServiceName || Service.Service) === service)
     .slice(0, targetsMax)
