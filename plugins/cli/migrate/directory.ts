@@ -31,7 +31,7 @@ export interface MoveRecord {
   readonly to: ConsulOrProconsul;
   readonly sha256: string;
   readonly index: number;
-  /** Release 1.0.0-rc.1 did not write it. */
+  /** Missing in the oldest records. Such a migration cannot be undone without -force. */
   readonly start?: MigratedState;
 }
 
