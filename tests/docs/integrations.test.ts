@@ -28,7 +28,7 @@ const others = {
   Go: example("main.go", "go run"),
   Python: example("main.py", "python3 main.py"),
 };
-/** The guide marks these as not run. Neither Debian nor conda-forge has their programs. */
+/** The guide marks these as tried once or not run. No package has their programs. */
 const notRun = ["web.tpl", "application.properties", "Program.cs"];
 
 const peers = [findIntegrations(), findNomadOrVault("nomad")];
@@ -58,7 +58,7 @@ async function follow(test: TestContext, { file, session }: Example) {
 }
 
 describe("the examples in docs/guides/integrations.md", { skip: missingTerminal() || missingPeer || missingRoot }, () => {
-  it("every listing is run, except those that the guide marks as not run", () => {
+  it("every listing is run, except those that the guide marks as tried once or not run", () => {
     for (const file of notRun) page.listing(file);
     page.assertAllTaken();
   });
