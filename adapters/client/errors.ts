@@ -31,12 +31,13 @@ brandClass(ConsulError, "proconsul.ConsulError");
 
 /** Says whether a later attempt, or another agent, may succeed. */
 export function isTemporary(error: unknown): boolean {
-  return error instanceof ConsulError && error.code === "unavailable";
+  // An agent that lacks a feature may be restarted with it.
+  return error instanceof ConsulError && (error.code === "unavailable" || error.status === 501);
 }
 
 /** Says whether the request itself or its token is wrong, so that a later attempt fails, too. */
 export function isRejection(error: ConsulError): boolean {
-  return ["bad-request", "permission-denied", "not-found", "not-supported"].includes(error.code);
+  return error.code === "bad-request" || error.code === "permission-denied" || error.code === "not-found";
 }
 
 /** Like `String(error)`, but includes the reasons that are nested in the error. */

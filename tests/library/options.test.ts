@@ -132,13 +132,13 @@ describe("the option without", () => {
     assert.equal((await fetch(`${minimal.url}/v1/query`)).status, 501);
   });
 
-  it("a request for a feature that is left out says so, and a watch does not retry it", async () => {
+  it("a request for a feature that is left out says so, and has the code not-supported", async () => {
     await using agent = await createAgent({ without: ["ui", "prepared-queries"] });
 
     const page = await agent.fetch("/ui/");
 
     assert.match(`${page.status} ${await page.text()}`, /^501 .*needs the plugin "ui"/);
-    await assert.rejects(agent.consul.watch("/v1/query").next(), { code: "not-supported" });
+    await assert.rejects(agent.consul.request("/v1/query"), { code: "not-supported" });
   });
 
   it("without removes a feature from an agent of proconsul/web", async () => {

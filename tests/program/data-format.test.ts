@@ -87,7 +87,7 @@ describe("a data directory", () => {
     rmSync(join(folder, dataFormatFile));
     const { code, stdout } = await startOnce(folder);
     assert.equal(code, 1);
-    assert.match(stdout, /has a log, but no file proconsul.version.*consul snapshot save/);
+    assert.match(stdout, /has a log, but no file proconsul.version. Put that file back/);
     assert.ok(!readdirSync(folder).includes(dataFormatFile));
   });
 
