@@ -92,16 +92,15 @@ export function createPluginClient(scope: PluginScope, token: () => string, isIn
       if (pendingCalls > pendingCallsMax)
         throw new ConsulError("unavailable", `The plugin has more than ${pendingCallsMax} calls in progress. Make fewer at once`);
       return await sendWithRetries(send, signal);
-    } catch (error) {
-      throw status.claim(error);
     } finally {
       pendingCalls--;
     }
   };
 
   const onError = (error: Error): void => status.reportError("failed in a watch, lock or registration", error);
+  const onFailure = (error: unknown): void => void status.claim(error);
   const from = addressOfPlugin(status.name);
-  return createInProcessClient(internals, { clientFactory: scope.clientFactory, token, from, intercept, onError });
+  return createInProcessClient(internals, { clientFactory: scope.clientFactory, token, from, intercept, onError, onFailure });
 }
 
 export function isTooEarly(error: ConsulError): boolean {

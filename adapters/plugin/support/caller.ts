@@ -15,7 +15,8 @@ import type { PluginScope } from "./scope.ts";
 import { ownerOfError } from "./status.ts";
 
 /** The client is closed when `ended` aborts. */
-export function createCallerClient({ internals, clientFactory }: PluginScope, request: HttpRequest, ended: AbortSignal): Client {
+export function createCallerClient(scope: PluginScope, request: HttpRequest, ended: AbortSignal): Client {
+  const { internals, clientFactory, status } = scope;
   const { client, disconnect } = createInProcessClient(internals, {
     ...readCallDefaults(request, internals.agent),
     clientFactory,
@@ -23,7 +24,11 @@ export function createCallerClient({ internals, clientFactory }: PluginScope, re
     from: request.from,
     onError: (error) => internals.logger.log("debug", "A background request of a caller failed", { error: messageOf(error) }),
     intercept: (send) => send().catch(failIfDatacenterIsUnknown),
-    onFailure: addResponse,
+    onFailure(error) {
+      // `fetch` also fails with TypeErrors, which would look like a crash of the agent.
+      if (error instanceof ConsulError) addResponse(error);
+      else status.claim(error);
+    },
   });
 
   abortWith(ended, { abort: () => void disconnect() });
@@ -55,9 +60,9 @@ function failIfDatacenterIsUnknown(error: unknown): never {
   throw new ConsulError("bad-request", error.message, { status: 500 });
 }
 
-function addResponse(error: unknown): void {
+function addResponse(error: ConsulError): void {
   // An error of the plugin's own client can pass through a callback, such as the work of a lock.
-  const isOfCaller = error instanceof ConsulError && ownerOfError(error) === undefined;
+  const isOfCaller = ownerOfError(error) === undefined;
   if (isOfCaller) withResponse(error, statusOf(error));
 }
 

@@ -131,6 +131,13 @@ describe("a plugin's client", () => {
       assert.match(await outcomeAfter(0), /^failed/);
     });
 
+  it("a TypeError of a plugin's fetch counts as that plugin's error", async () => {
+    const { context, start } = await hosted(() => {});
+    await start();
+    const error = await context.consul.fetch("http://web/", { body: "a" }).catch((thrown: unknown) => thrown);
+    assert.deepEqual([error instanceof TypeError, ownerOfError(error)?.name], [true, "subject"]);
+  });
+
   it("a plugin without a token sends none, may write in its stop, and cannot call afterwards", async () => {
     const { api, context, start, stop, pass } = await hosted(({ consul }) => ({ stop: () => consul.kv.put("a", "b") }));
     await start();
@@ -237,6 +244,12 @@ describe("the caller client of a route", () => {
       const { response } = await throughRoute(call);
       assert.deepEqual([response.status, await response.text()], [400, message]);
     }
+  });
+
+  it("a TypeError of the caller's fetch counts as the plugin's error", async () => {
+    let error: unknown;
+    await throughRoute(({ fetch }) => fetch("http://web/", { body: "a" }).catch((thrown: unknown) => (error = thrown)));
+    assert.deepEqual([error instanceof TypeError, ownerOfError(error)?.name], [true, "subject"]);
   });
 
   it("a route that watches through its caller responds with 500 if the datacenter is unknown", async () => {
