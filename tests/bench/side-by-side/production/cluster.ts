@@ -86,7 +86,7 @@ export function productionServers(options: BenchOptions): AsyncGenerator<Figure>
   return measureVariant("at servers", options, () => ({ serverTargets: 2 }));
 }
 
-/** The mixed load with tokens that are denied one rack's nodes, at a follower and a client agent. */
+/** The mixed load with tokens that are denied one rack, at a follower and a client agent. */
 export function productionRestricted(options: BenchOptions): AsyncGenerator<Figure> {
   return measureVariant("restricted tokens", options, ({ nodes }) => ({
     serverTargets: 1,
