@@ -31,7 +31,8 @@ const importLinter = async (name) => join(await installTool("import-linters"), "
 
 const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
 const everything = () => [...program(), ...sources(["tests", "playground", "scripts", "deploy", ".ci"])];
-const documents = () => [...sources(["docs", "examples"], /\.md$/), ...[...rootDocuments(), "tests/README.md"].map(read)];
+const folderIndexes = ["core", "adapters", "plugins", "tests"].map((folder) => `${folder}/README.md`);
+const documents = () => [...sources(["docs", "examples"], /\.md$/), ...[...rootDocuments(), ...folderIndexes].map(read)];
 const prose = () => [...documents(), ...everything().filter(({ file }) => /\.(?:tsx?|mjs|cjs)$|\/[a-z-]+$/.test(file))];
 
 export const gates = {
