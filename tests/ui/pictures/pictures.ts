@@ -1,10 +1,11 @@
 /** The program behind scripts/pictures, which describes its arguments. */
+import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
-import { root } from "../../support/program.ts";
+import { root, temporaryFolder } from "../../support/program.ts";
 import { newProfile, type Visitor, visit } from "../support/browser.ts";
 import { fillIntentions, fillMesh } from "../support/mesh.ts";
 import { loseWorker, makeHistory, openShop, spoil } from "../support/shop.ts";
@@ -81,7 +82,30 @@ async function takeAll(site: Site, when: Scene["when"]): Promise<void> {
     }
 }
 
+/** Shows the playground after its leader has been killed and replaced. */
+async function photographPlayground(): Promise<Buffer> {
+  const file = join(temporaryFolder(), "playground.html");
+  execFileSync(process.execPath, [join(root, "scripts/playground.mjs"), file]);
+  return visit(pathToFileURL(file).href, { theme: "dark" }, async (page) => {
+    const leader = page.locator("[data-role=Leader]");
+    await leader.waitFor();
+    for (const command of [
+      "consul kv put greeting hello",
+      "kill leader",
+      "sleep 20",
+      "consul kv get greeting",
+      "consul members",
+    ]) {
+      await page.getByRole("textbox", { name: "Command" }).fill(command);
+      await page.keyboard.press("Enter");
+      await page.locator("[data-busy=false]").waitFor();
+    }
+    return page.screenshot();
+  });
+}
+
 mkdirSync(folder, { recursive: true });
+if (options.readme) writeFileSync(join(folder, "playground.png"), await photographPlayground());
 const site = await Site.start();
 try {
   await takeAll(site, "empty");
