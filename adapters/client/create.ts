@@ -23,9 +23,9 @@ import { type Watch, watch } from "./watch.ts";
  * A client of Consul's HTTP API. `Client` adds calls by service name to it.
  *
  * Every call can fail with a `ConsulError`. Its code is `"permission-denied"` after the status 401
- * or 403, `"not-found"` after 404, `"unavailable"` after 429 or 5xx or if no agent answers in time,
- * and `"bad-request"` after any other status or for a wrong argument. An aborted call rejects with
- * the reason of its `signal`.
+ * or 403, `"not-found"` after 404, `"not-supported"` after 501, and `"unavailable"` after 429 or
+ * another 5xx, or if no agent answers in time. It is `"bad-request"` after any other status, or for
+ * a wrong argument. An aborted call rejects with the reason of its `signal`.
  */
 export interface BasicClient {
   /** The key-value store. */
@@ -142,9 +142,8 @@ export function createClientParts(options: TransportOptions, { onChange, platfor
     lock: (key, work, options) => lock(transport, lifecycle, key, work, options),
     register: (options) => register(transport, lifecycle, options),
     watch: (path: string, options?: WatchOptions) =>
-      watch(tracked, path, { ...parseOptions(watchRules, options), isAnyPath: true }, (body: never) => body),
-    request: async (path: string, options?: RequestOptions) =>
-      tracked.send<never>(path, { ...parseOptions(requestRules, options), isAnyPath: true }),
+      watch(tracked, path, parseOptions(watchRules, options), (body: never) => body),
+    request: async (path: string, options?: RequestOptions) => tracked.send<never>(path, parseOptions(requestRules, options)),
     close,
     [Symbol.asyncDispose]: close,
   };

@@ -155,8 +155,6 @@ export interface ApiRequest extends RequestOptions {
   readonly parse?: (text: string) => unknown;
   /** A status besides 2xx whose body is a result. */
   readonly acceptedStatus?: number;
-  /** The user has chosen the path, so a response that is not JSON is no fault of the agent. */
-  readonly isAnyPath?: boolean;
 }
 
 /** Text and bytes stay as they are, and everything else becomes JSON. */
@@ -460,9 +458,9 @@ function parseResponse(subject: string, request: ApiRequest, { ok, status }: Res
     if (error instanceof ConsulError) throw error;
 
     // The body may be a secret, so neither it nor the parser's error is passed on.
-    const problem = `${subject} answered ${status}, but not with JSON`;
-    if (request.isAnyPath) throw new ConsulError("bad-request", `${problem}. Set responseType to "text" or "bytes"`, { status });
-    throw new ConsulError("unavailable", `${problem}. Does an agent run there?`, { status });
+    const advice = 'Does an agent run there? If the path does not return JSON, set responseType to "text" or "bytes"';
+    // The error is temporary, because a proxy may have sent its maintenance page.
+    throw new ConsulError("unavailable", `${subject} answered ${status}, but not with JSON. ${advice}`, { status });
   }
 }
 

@@ -14,7 +14,8 @@ const intervalMin = 50;
 /**
  * Yields the current state, and then each different one. A slow reader skips states, but always
  * gets the latest. It ends with `break`, its `signal` or the client's `close()`. After an
- * `"unavailable"` error, it calls `onError` and retries. It throws every other error.
+ * `"unavailable"` error or the status 501, it calls `onError` and retries. It throws every other
+ * error.
  */
 export type Watch<State> = AsyncGenerator<State, void, void>;
 

@@ -133,12 +133,21 @@ itInVirtualTime("the client's error shows the reasons that are nested in a failu
   await assert.rejects(consul.kv.get("k"), /fetch failed: refused at ::1; refused at 127.0.0.1/);
 });
 
+itInVirtualTime("request and watch use the next address if a proxy answers with its maintenance page", async () => {
+  const fetch = async (url: string) =>
+    url.startsWith("http://proxy") ? new Response("<html>") : Response.json([1], { headers: { "X-Consul-Index": "1" } });
+  const clientBehindProxy = () => createBasicClient({ address: ["proxy:1", "agent:1"], fetch, onError() {} });
+
+  assert.deepEqual(await clientBehindProxy().request("/v1/catalog/nodes"), [1]);
+  await using watching = clientBehindProxy();
+  assert.deepEqual((await watching.watch("/v1/catalog/nodes").next()).value, [1]);
+});
+
 itInVirtualTime("the client returns a body that is not JSON only on request, and never quotes it", async () => {
   const { agent, consul } = start();
   agent.intercept = () => status(200, "secret");
   await assert.rejects(consul.kv.get("k"), { code: "unavailable", message: /^(?!.*secret)/ });
-  for (const call of [() => consul.request("/v1/kv/k?raw"), () => consul.watch("/v1/kv/k?raw").next()])
-    await assert.rejects(call, { code: "bad-request", message: /^(?!.*secret).*responseType/ });
+  await assert.rejects(consul.request("/v1/kv/k?raw"), { code: "unavailable", message: /^(?!.*secret).*responseType/ });
   assert.equal(await consul.request("/v1/kv/k?raw", { responseType: "text" }), "secret");
 
   const bytes = new Uint8Array([31, 139, 255]);
