@@ -29,6 +29,12 @@ export class ConsulError extends Error {
 
 brandClass(ConsulError, "proconsul.ConsulError");
 
+/**
+ * The `TypeError` that the Fetch standard prescribes, as for a redirect loop. The subclass lets an
+ * agent tell a failed call of a plugin from a bug in its own code.
+ */
+export class FetchError extends TypeError {}
+
 /** Says whether a later attempt, or another agent, may succeed. */
 export function isTemporary(error: unknown): boolean {
   // An agent that lacks a feature may be restarted with it.

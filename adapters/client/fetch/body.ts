@@ -1,6 +1,6 @@
 /** Bodies of requests. They are recognized by their shape, because any package may make them. */
 import { typeOf } from "../../../core/values/rules.ts";
-import { ConsulError } from "../errors.ts";
+import { ConsulError, FetchError } from "../errors.ts";
 
 type Piece = Uint8Array | string;
 type PieceSource = ReadableStream<Piece> | AsyncIterable<Piece> | Iterable<Piece>;
@@ -85,7 +85,7 @@ export function bytesOf(piece: unknown): Uint8Array {
   if (typeof piece === "string") return encoder.encode(piece);
   if (ArrayBuffer.isView(piece)) return new Uint8Array(piece.buffer, piece.byteOffset, piece.byteLength);
   if (typeOf(piece).endsWith("ArrayBuffer")) return new Uint8Array(piece as ArrayBuffer);
-  throw new TypeError(`The stream of a body must yield bytes or strings, not ${typeOf(piece)}`);
+  throw new FetchError(`The stream of a body must yield bytes or strings, not ${typeOf(piece)}`);
 }
 
 /** Adapts a stream of Node that has no iterator, as that of the package form-data. */
@@ -117,7 +117,7 @@ export function fromLegacyStream(body: unknown): ReadableStream | undefined {
 }
 
 export function usedBodyError(): TypeError {
-  return new TypeError("The body of the request has already been read. Make a new one for each call");
+  return new FetchError("The body of the request has already been read. Make a new one for each call");
 }
 
 export function isBlobLike(body: unknown): body is BlobLike {

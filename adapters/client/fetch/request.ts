@@ -1,7 +1,7 @@
 /** `consul.fetch`: an HTTP request to a service, and the redirects that follow it. */
 import { timeLimit } from "../../../core/values/rules.ts";
 import { parseArgument } from "../arguments.ts";
-import { ConsulError } from "../errors.ts";
+import { ConsulError, FetchError } from "../errors.ts";
 import { isReplayable } from "./body.ts";
 import { Call, isIdempotent, route } from "./call.ts";
 import type { PickContext, PickResult } from "./picker.ts";
@@ -49,7 +49,7 @@ export async function fetchService(context: FetchContext, input: string | URL | 
     init = redirectedInit(init, status, hop);
   }
 
-  throw new TypeError(`The call was redirected more than ${redirectsMax} times, last to ${hop.url.origin}`);
+  throw new FetchError(`The call was redirected more than ${redirectsMax} times, last to ${hop.url.origin}`);
 }
 
 /** Gives the response the URL of the service, instead of that of the instance. */

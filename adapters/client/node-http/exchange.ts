@@ -1,6 +1,7 @@
 /** One request and its response, in either version of HTTP. */
 import type { Writable } from "node:stream";
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
+import { FetchError } from "../errors.ts";
 import { bytesOf, isBlobLike, readerOf } from "../fetch/body.ts";
 import { AttemptError } from "../fetch/sending.ts";
 import { delayMax } from "../waiting.ts";
@@ -116,7 +117,7 @@ async function upload({ body, headers }: EncodedRequest, outgoing: Writable, onP
   const reader = readerOf(piecesOf(body));
   outgoing.on("close", () => reader.cancel().catch(() => {}));
   const declared = headers["content-length"];
-  const mismatch = () => new TypeError(`The body does not have the Content-Length of ${declared} bytes`);
+  const mismatch = () => new FetchError(`The body does not have the Content-Length of ${declared} bytes`);
   let length = 0;
 
   for (;;) {

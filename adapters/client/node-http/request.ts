@@ -1,6 +1,7 @@
 /** From the arguments of `fetch` to headers and bytes. */
 import { Buffer } from "node:buffer";
 import { Readable } from "node:stream";
+import { FetchError } from "../errors.ts";
 import { type BlobLike, isBlobLike, isReplayable, usedBodyError } from "../fetch/body.ts";
 import type { Route } from "./dial.ts";
 
@@ -22,7 +23,7 @@ export interface EncodedRequest {
 /** Rejects with a `TypeError` where `fetch` would. Leaves a stream unread. */
 export async function encodeRequest(route: Route, path: string, init: RequestInit): Promise<EncodedRequest> {
   const method = init.method?.toUpperCase() ?? "GET";
-  if (method === "CONNECT" || !methodPattern.test(method)) throw new TypeError(`Cannot send the method "${method}"`);
+  if (method === "CONNECT" || !methodPattern.test(method)) throw new FetchError(`Cannot send the method "${method}"`);
 
   const headers: Record<string, string> = { host: route.authority, "user-agent": "proconsul", ...route.headers };
   if (init.headers) Object.assign(headers, endToEndHeaders(init.headers));

@@ -10,7 +10,7 @@ import { dirname, normalize } from "node:path";
 import { fileURLToPath } from "node:url";
 import { AgentError, unreachable } from "../../../core/errors/errors.ts";
 import type { Runtime } from "../../../core/ports/mod.ts";
-import { ConsulError } from "../../client/errors.ts";
+import { ConsulError, FetchError } from "../../client/errors.ts";
 import { ErrorLog, ownerOfError, type StatusTracker } from "../../plugin/support/status.ts";
 import { filesImportedBy, type PluginFiles } from "./ownership.ts";
 
@@ -110,7 +110,7 @@ function originOf(error: unknown, plugins: readonly KnownPlugin[], isOfAgent: (f
 
   // The agent's code has crashed, and no plugin has called it. A frame in a library does not count,
   // because tracers wrap the agent's timers.
-  const isClientError = error instanceof ConsulError;
+  const isClientError = error instanceof ConsulError || error instanceof FetchError;
   const hasCrashed = isThrownInAgent && !isClientError && !isExpectedRejection(error);
   const foreignFiles = files.filter((file) => !isOfAgent(file));
   const isCalledByPlugin = foreignFiles.some((file) => plugins.some(({ isSource }) => isSource(normalize(file))));

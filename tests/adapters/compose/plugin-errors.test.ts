@@ -2,6 +2,7 @@
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { ConsulError } from "../../../adapters/client/errors.ts";
+import { createClient } from "../../../adapters/client/mesh/mesh.ts";
 import { exitAtUncaughtError, redirectConsole } from "../../../adapters/compose/loading/json-console.ts";
 import { filesImportedBy } from "../../../adapters/compose/loading/ownership.ts";
 import { catchUncaught, stackFilesOf } from "../../../adapters/compose/loading/uncaught.ts";
@@ -94,6 +95,16 @@ describe("uncaught errors", () => {
   it("an uncaught error of the client is that of a plugin", async () => {
     const { outcomeOf } = await agentWith({ a: "/a.mjs" });
     assert.equal(outcomeOf(thrownIn([agentFile], new ConsulError("closed", "x"))), "a");
+  });
+
+  it("an uncaught TypeError of the client's fetch is that of a plugin, but another TypeError exits the process", async () => {
+    const { outcomeOf } = await agentWith({ a: "/a.mjs" });
+    await using consul = createClient({ address: "127.0.0.1:1" });
+    const error = await consul.fetch("http://web/", { body: "a GET has no body" }).catch((thrown) => thrown);
+
+    assert.equal(error.name, "TypeError");
+    assert.equal(outcomeOf(thrownIn([agentFile], error)), "a");
+    assert.equal(outcomeOf(thrownIn([agentFile], new TypeError("x"))), "exit");
   });
 
   it("an error in the agent's copy of a library exits the process, although a plugin imports that library", async () => {
