@@ -36,7 +36,7 @@ function nextAddress(): string {
 }
 
 const etcdPorts = { client: 2379, peer: 2380 };
-/** Each start of a client agent chooses the leader with a chance of one in three. */
+/** Proconsul's client agent chooses the leader in one of three starts. */
 const clientStartsMax = 40;
 /** Milliseconds for the work that follows the first election. */
 const settleTime = 2000;
@@ -75,7 +75,11 @@ export async function startConsul(command: string, hcl = ""): Promise<Cluster> {
       const address = nextAddress();
       for (let starts = 0; starts < clientStartsMax; starts++) {
         const client = await start(address, []);
-        if (await usesLeader(client)) return writeThrough(client);
+        for (const _ of servers) {
+          if (await usesLeader(client)) return writeThrough(client);
+          // Consul 1.21 tends to begin with the same server, but moves to the next after any error.
+          await client.request("GET", "/v1/kv/a?dc=unknown");
+        }
         await client.stop();
       }
       throw new Error(`the client agent did not choose the leader in ${clientStartsMax} starts`);
