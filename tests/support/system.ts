@@ -37,10 +37,15 @@ export function missingProgram(name: string, debianPackage: string): string | fa
 
 const thisRuntime = "Bun" in globalThis ? "bun" : "Deno" in globalThis ? "deno" : "node";
 
-/** The path of a runtime: the user's own, or the one that scripts/test has downloaded. */
+/** The path of a runtime: the user's own, or the pinned one, which is downloaded if needed. */
 export function runtimeProgram(name: string): string {
   if (name === thisRuntime) return process.execPath;
-  return findProgram(name) ?? join(root, `.toolchain/${name}/node_modules/.bin/${name}`);
+  const own = findProgram(name);
+  if (own !== undefined) return own;
+
+  const pinned = join(root, `.toolchain/${name}/node_modules/.bin/${name}`);
+  if (!existsSync(pinned)) toolModules(name);
+  return pinned;
 }
 
 /** Installs the packages that scripts/toolchain/NAME pins. Returns their node_modules folder. */
