@@ -140,12 +140,18 @@ specify("an acknowledged registration is in the next read", {
 
 const converge = (after: FaultKind, ports: Record<string, number> = {}) => ok(at(9), "converge", { after }, ports);
 
+/** A deregistration without a response takes effect after a registration of a minute later. */
+const lateDeregistration = [info(deregister(2)), register(60_000, 81), ok(at(60_001), "converge", { after: "pause-leader" }, {})];
+const pausedForAMinute = ok([1, 59_999], "impair", { impairment: "paused", role: "voter" }, null);
+
 specify("an agent keeps the registrations that it has acknowledged", {
   accepts: {
     "the last registration": [register(1, 80), register(2, 81), converge("kill-all", { [id]: 81 })],
     "the effect of an indeterminate deregistration": [register(1, 80), info(deregister(2)), converge("kill-all")],
+    "a deregistration that waited for a paused agent": [pausedForAMinute, ...lateDeregistration],
   },
   rejects: {
+    "a late deregistration while another agent was paused": [{ ...pausedForAMinute, node: "s2" }, ...lateDeregistration],
     "a lost registration": [register(1, 80), converge("kill-all")],
     "a deregistration that was undone": [register(1, 80), deregister(2), converge("kill-all", { [id]: 80 })],
   },

@@ -195,7 +195,21 @@ function durability(history: History): Result {
 type Change = Op<"register" | "deregister">;
 
 function changesOfServices(history: History): Map<string, Change[]> {
-  return groupBy(select(history, "register", "deregister").filter(isPossible), ({ input }) => input.id);
+  const pauses = select(history, "impair").filter(({ input }) => input.impairment === "paused");
+  const changes = select(history, "register", "deregister")
+    .filter(isPossible)
+    .map((change) => extendOverPause(change, pauses));
+  return groupBy(changes, ({ input }) => input.id);
+}
+
+/** A request that got no response from a paused agent waits in its socket until it resumes. */
+function extendOverPause(change: Change, pauses: History): Change {
+  if (change.type !== "info") return change;
+
+  const pause = pauses.find(
+    ({ node, invoke, complete }) => node === change.node && invoke <= change.complete && change.complete < complete,
+  );
+  return pause === undefined ? change : { ...change, complete: pause.complete };
 }
 
 /**
@@ -234,7 +248,7 @@ function isPossible({ type }: Op): boolean {
   return type !== "fail";
 }
 
-/** Longer than any fault, during which a request can wait in the socket of a paused agent. */
+/** How long a request can still take effect after its client has given up. */
 const lateEffectMax: Millis = 15_000;
 
 /** The time after which the operation has no further effect. */
