@@ -1,5 +1,4 @@
 /** Where a redirect leads, and what is sent there: "HTTP-redirect fetch" of the Fetch standard. */
-import { FetchError } from "../errors.ts";
 import { isReplayable } from "./body.ts";
 import type { PickResult } from "./picker.ts";
 import { type ServiceUrl, serviceUrlOf } from "./service-url.ts";
@@ -25,7 +24,7 @@ export function isRedirect(status: number): boolean {
 export function enforceRedirectMode(response: Response, { redirect }: RequestInit, origin: string): void {
   if (redirect !== "error" || !isRedirect(response.status)) return;
   response.body?.cancel().catch(() => {});
-  throw new FetchError(`${origin} answered ${response.status}, and options.redirect is "error"`);
+  throw new TypeError(`${origin} answered ${response.status}, and options.redirect is "error"`);
 }
 
 /**
@@ -85,7 +84,7 @@ export function nextHop(hop: Hop, header: string, picked?: PickResult): Hop {
   if (isInstance && ["http:", schemeInUse].includes(target.protocol)) return { kind: "service", url, preferred };
 
   if (picked?.security === "mutual-tls" && target.protocol === "http:") {
-    throw new FetchError(
+    throw new TypeError(
       `"${service}" redirects a call with mutual TLS to ${target.origin}, without TLS. Set options.redirect to "manual"`,
     );
   }
@@ -98,7 +97,7 @@ function externalHop(url: URL): Hop {
   const isHttp = url.protocol === "http:" || url.protocol === "https:";
   const hasCredentials = url.username !== "" || url.password !== "";
   if (isHttp && !hasCredentials) return { kind: "external", url };
-  throw new FetchError("A redirect must lead to a URL of HTTP or HTTPS without credentials");
+  throw new TypeError("A redirect must lead to a URL of HTTP or HTTPS without credentials");
 }
 
 /** Most runtimes show the bytes of UTF-8 in a header as Latin-1. */
@@ -129,5 +128,5 @@ export function redirectedInit(init: RequestInit, status: number, next: Hop): Re
   }
 
   if (isReplayable(init.body)) return { ...init, headers };
-  throw new FetchError(`Cannot follow the redirect ${status}, because a stream is sent only once. Pass a Blob as options.body`);
+  throw new TypeError(`Cannot follow the redirect ${status}, because a stream is sent only once. Pass a Blob as options.body`);
 }

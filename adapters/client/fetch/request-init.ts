@@ -1,7 +1,6 @@
 /** Reads the arguments of `fetch` as its standard does: by name, and ignoring unknown members. */
 import { oneOf, rule } from "../../../core/values/rules.ts";
 import { parseArgument } from "../arguments.ts";
-import { FetchError } from "../errors.ts";
 import { linkedAbortController, waitAtMost } from "../waiting.ts";
 import { fromLegacyStream, normalizeBody, usedBodyError } from "./body.ts";
 
@@ -53,7 +52,7 @@ export async function toRequestInit(input: string | URL | Request, given?: Reque
   else if (hasBody(source)) init.body = await normalizeBody(source.body);
 
   const forbidsBody = init.method === "GET" || init.method === "HEAD";
-  if (hasBody(init) && forbidsBody) throw new FetchError(`A ${init.method} cannot have a body`);
+  if (hasBody(init) && forbidsBody) throw new TypeError(`A ${init.method} cannot have a body`);
   return init;
 }
 

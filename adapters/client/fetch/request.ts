@@ -27,6 +27,17 @@ interface HopResult {
 }
 
 export async function fetchService(context: FetchContext, input: string | URL | Request, given?: FetchInit): Promise<Response> {
+  try {
+    return await fetchWithRedirects(context, input, given);
+  } catch (error) {
+    // The runtime throws some of these errors, as for an invalid header or `Location`.
+    const signal = given?.signal ?? (input as Request | undefined)?.signal;
+    const isFetchFailure = error instanceof TypeError && error !== signal?.reason;
+    throw isFetchFailure ? new FetchError(error.message, { cause: error }) : error;
+  }
+}
+
+async function fetchWithRedirects(context: FetchContext, input: string | URL | Request, given?: FetchInit): Promise<Response> {
   let hop: Hop = { kind: "service", url: serviceUrlOf(hrefOf(input)) };
   const timeout = requestTimeoutOf(given ?? {});
   let { integrity, ...init } = await toRequestInit(input, given);
@@ -49,7 +60,7 @@ export async function fetchService(context: FetchContext, input: string | URL | 
     init = redirectedInit(init, status, hop);
   }
 
-  throw new FetchError(`The call was redirected more than ${redirectsMax} times, last to ${hop.url.origin}`);
+  throw new TypeError(`The call was redirected more than ${redirectsMax} times, last to ${hop.url.origin}`);
 }
 
 /** Gives the response the URL of the service, instead of that of the instance. */

@@ -1,5 +1,4 @@
 /** The parts of a fetched `Response` that its constructor does not provide. */
-import { FetchError } from "../errors.ts";
 
 export const statusesWithoutBody: readonly number[] = [204, 205, 304];
 
@@ -46,5 +45,5 @@ export async function verifyIntegrity(response: Response, integrity: string): Pr
 
   // A digest may also be written in the URL-safe alphabet.
   const expected = listed.map(([, , text]) => text!.replaceAll("-", "+").replaceAll("_", "/"));
-  if (!expected.includes(actual)) throw new FetchError("The body of the response does not match options.integrity");
+  if (!expected.includes(actual)) throw new TypeError("The body of the response does not match options.integrity");
 }

@@ -107,6 +107,23 @@ describe("uncaught errors", () => {
     assert.equal(outcomeOf(thrownIn([agentFile], new TypeError("x"))), "exit");
   });
 
+  it("an uncaught TypeError that the runtime throws within the client's fetch is that of a plugin", async () => {
+    const { outcomeOf } = await agentWith({ a: "/a.mjs" });
+    await using consul = createClient({ address: "127.0.0.1:1" });
+    const error = await consul.fetch("http://web/", { headers: { "not a name": "x" } }).catch((thrown) => thrown);
+
+    assert.equal(error.name, "TypeError");
+    assert.equal(outcomeOf(thrownIn([agentFile], error)), "a");
+  });
+
+  it("the client's fetch rejects with the very reason of its signal, even if that is a TypeError", async () => {
+    await using consul = createClient({ address: "127.0.0.1:1" });
+    const reason = new TypeError("stop");
+    const error = await consul.fetch("http://web/", { signal: AbortSignal.abort(reason) }).catch((thrown) => thrown);
+
+    assert.equal(error, reason);
+  });
+
   it("an error in the agent's copy of a library exits the process, although a plugin imports that library", async () => {
     await using files = pluginFiles({ "a.mjs": 'import "hono"' });
     const { outcomeOf } = await agentWith({ a: files.at("a.mjs") });
