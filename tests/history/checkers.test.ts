@@ -140,7 +140,7 @@ specify("an acknowledged registration is in the next read", {
 
 const converge = (after: FaultKind, ports: Record<string, number> = {}) => ok(at(9), "converge", { after }, ports);
 
-/** A deregistration without a response takes effect after a registration of a minute later. */
+/** A deregistration gets no response, and a minute later it undoes a newer registration. */
 const lateDeregistration = [info(deregister(2)), register(60_000, 81), ok(at(60_001), "converge", { after: "pause-leader" }, {})];
 const pausedForAMinute = ok([1, 59_999], "impair", { impairment: "paused", role: "voter" }, null);
 

@@ -26,11 +26,15 @@ interface HopResult {
   readonly picked?: PickResult;
 }
 
+/**
+ * Turns each `TypeError` into a `FetchError`, so that an agent does not take a plugin's failed call
+ * for its own bug. This includes the runtime's errors, such as that for an invalid `Location`.
+ */
 export async function fetchService(context: FetchContext, input: string | URL | Request, given?: FetchInit): Promise<Response> {
   try {
     return await fetchWithRedirects(context, input, given);
   } catch (error) {
-    // The runtime throws some of these errors, as for an invalid header or `Location`.
+    // An aborted call must reject with the signal's own reason, whatever its type.
     const signal = given?.signal ?? (input as Request | undefined)?.signal;
     const isFetchFailure = error instanceof TypeError && error !== signal?.reason;
     throw isFetchFailure ? new FetchError(error.message, { cause: error }) : error;
