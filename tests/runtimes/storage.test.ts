@@ -18,6 +18,7 @@ import { utf8 } from "../../core/values/bytes.ts";
 import { assert, describe, it, itExceptOn } from "../support/harness.ts";
 import { silent } from "../support/raft-driver.ts";
 import { stride } from "../support/repetitions.ts";
+import { waitFor } from "../support/wait-limit.ts";
 
 const clock = createClock();
 const crypto = createCrypto();
@@ -243,10 +244,13 @@ describe("the WAL on disk", () => {
       });
       await store.load();
       await store.write({ entries: [entry(1, 1)] });
-      fired.shift()?.(); // something has been written since this timer was set
-      assert.deepEqual(await readdir(directory), ["0000000000000001.wal"]);
       fired.shift()?.();
+      const markPath = join(directory, "durable");
+      const readMark = () => readFile(markPath).catch(() => new Uint8Array());
+      const mark = await waitFor(readMark, ({ length }) => length > 0);
       await store.close();
+      // A killed process leaves the mark that the timer wrote, and not the one that close() writes.
+      await writeFile(markPath, mark);
       const path = join(directory, "0000000000000001.wal");
       const bytes = await readFile(path);
       await writeFile(path, bytes.fill(0, 512));
