@@ -114,4 +114,17 @@ describe("an agent under Wine", needsWine, () => {
       test.after(() => wine.stop());
       await assertFacilitiesWork(wine, await startAgent(wine, runtime));
     });
+
+  itWithCleanup("an agent on deno reads the host ID from the registry many times without a panic", async (test) => {
+    const wine = new Wine();
+    test.after(() => wine.stop());
+    const { agent, http } = await startAgent(wine, ["deno", "run", "--allow-all"]);
+    await agent.said(/running!/);
+
+    // Each request starts reg.exe, and the panic is a race.
+    for (let request = 0; request < 250; request++) {
+      const response = await fetch(`http://127.0.0.1:${http}/v1/agent/host`).catch(() => assert.fail(agent.output()));
+      assert.match(await response.text(), /"hostid":"[\da-f-]{36}"/i);
+    }
+  });
 });

@@ -12,6 +12,9 @@ const outputBytesMax = 16 * 1024 * 1024;
 /** Undefined if the program fails, prints nothing or may not be run. Never rejects. */
 export async function outputOf(program: string, args: readonly string[]): Promise<string | undefined> {
   if (!isGranted({ name: "run" }) || !isGranted({ name: "env" })) return undefined;
+  // On Windows, Deno 2.9 can panic when an asynchronous pipe closes. Its blocking call uses none.
+  // See https://github.com/tokio-rs/mio/issues/1819.
+  if (process.platform === "win32" && "Deno" in globalThis) return outputOfSync(program, args)?.trim() || undefined;
   return new Promise<string | undefined>((resolve) => {
     processes().execFile(program, args, { timeout: programTimeout, windowsHide: true }, (error, output) =>
       resolve(error === null ? output.trim() || undefined : undefined),
