@@ -36,8 +36,8 @@ export async function fetchService(context: FetchContext, input: string | URL | 
   } catch (error) {
     // An aborted call must reject with the signal's own reason, whatever its type.
     const signal = given?.signal ?? (input as Request | undefined)?.signal;
-    const isFetchFailure = error instanceof TypeError && error !== signal?.reason;
-    throw isFetchFailure ? new FetchError(error.message, { cause: error }) : error;
+    if (error === signal?.reason || error instanceof FetchError) throw error;
+    throw error instanceof TypeError ? new FetchError(error.message, { cause: error }) : error;
   }
 }
 
