@@ -8,7 +8,7 @@ const index = "docs/index.md";
 export function navigation(files) {
   const listed = listedPages(files.get(index) ?? "");
   const pages = [...new Set([...listed.keys(), ...[...files.keys()].sort()])].filter((path) => path.endsWith(".md"));
-  const entry = (path) => ({ text: titleOf(files.get(path)), link: `/${path.replace(/(?:index)?\.md$/, "")}` });
+  const entry = (path) => ({ text: titleOf(files.get(path)), link: linkOf(path) });
   const isChinese = (path) => path.endsWith(".zh-CN.md");
   const english = (pattern) => pages.filter((path) => pattern.test(path) && !isChinese(path));
 
@@ -53,5 +53,8 @@ function listedPages(text) {
     }
   return listed;
 }
+
+/** The link to an index.md is that of its folder. */
+const linkOf = (path) => `/${path}`.replace(/\/index\.md$/, "/").replace(/\.md$/, "");
 
 const titleOf = (text) => /^# (.*)$/m.exec(text)[1].replaceAll("`", "");

@@ -131,7 +131,7 @@ describe("the documentation site", needsChromium, () => {
   it("the docs site includes linked files from outside docs/", () =>
     visit(url("docs/"), {}, async (page) => {
       await page.getByRole("main").getByRole("link", { name: "Architecture", exact: true }).click();
-      await sees(page, "Every cache of the read path");
+      await sees(page, "follows a write and a read through the code");
       await page.goto(url(""));
       await page.getByRole("main").getByRole("link", { name: "MIT license" }).click();
       await sees(page, "Permission is hereby granted");
