@@ -68,7 +68,9 @@ const rows = [
   { files: /^program\/deno-/, once: "all", only: "deno" },
   // These start all three runtimes themselves.
   { files: /^program\/client-(?:network|environment|predecessors)$/, once: "all", only: "node" },
-  { files: /^program\/(?:memory|memory-limit|hostile-peers|large-lists)$/, once: "long", everywhere: "long" },
+  { files: /^program\/(?:memory|memory-limit|large-lists)$/, once: "long", everywhere: "long" },
+  // Its attacks do not slow down on a busy machine, and no TLS handshake may time out.
+  { files: /^program\/hostile-peers$/, once: "long", everywhere: "long", runsAlone: true },
   {
     files:
       /^program\/(?:server|process|lock|terminal|encoding|log|plugins|plugin-commands|shortage|hostile-tls|many-addresses|every-address|interfaces|other-user|root-and-links|data-directory|hanging-disk|unix-socket|dig)$/,
