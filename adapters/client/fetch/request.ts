@@ -34,10 +34,13 @@ export async function fetchService(context: FetchContext, input: string | URL | 
   try {
     return await fetchWithRedirects(context, input, given);
   } catch (error) {
-    // An aborted call must reject with the signal's own reason, whatever its type.
+    if (!(error instanceof TypeError) || error instanceof FetchError) throw error;
+
+    // An aborted call must reject with the signal's own reason, even if that is a TypeError.
     const signal = given?.signal ?? (input as Request | undefined)?.signal;
-    if (error === signal?.reason || error instanceof FetchError) throw error;
-    throw error instanceof TypeError ? new FetchError(error.message, { cause: error }) : error;
+    if (error === signal?.reason) throw error;
+
+    throw new FetchError(error.message, { cause: error });
   }
 }
 

@@ -9,12 +9,19 @@ const programTimeout: Millis = 5000;
 /** A Kubernetes node with IPVS has an address for each Service, so `ip address` prints much. */
 const outputBytesMax = 16 * 1024 * 1024;
 
-/** Undefined if the program fails, prints nothing or may not be run. Never rejects. */
+/**
+ * On Windows, Deno 2.9 can panic when an asynchronous pipe closes. `execFileSync` does not use such
+ * a pipe. See https://github.com/tokio-rs/mio/issues/1819.
+ */
+const asyncPipesCanPanic = process.platform === "win32" && "Deno" in globalThis;
+
+/**
+ * Undefined if the program fails, prints nothing or may not be run. Never rejects. With Deno on
+ * Windows, it blocks this thread until the program has ended.
+ */
 export async function outputOf(program: string, args: readonly string[]): Promise<string | undefined> {
+  if (asyncPipesCanPanic) return outputOfSync(program, args)?.trim() || undefined;
   if (!isGranted({ name: "run" }) || !isGranted({ name: "env" })) return undefined;
-  // On Windows, Deno 2.9 can panic when an asynchronous pipe closes. Its blocking call uses none.
-  // See https://github.com/tokio-rs/mio/issues/1819.
-  if (process.platform === "win32" && "Deno" in globalThis) return outputOfSync(program, args)?.trim() || undefined;
   return new Promise<string | undefined>((resolve) => {
     processes().execFile(program, args, { timeout: programTimeout, windowsHide: true }, (error, output) =>
       resolve(error === null ? output.trim() || undefined : undefined),
