@@ -100,10 +100,6 @@ specify("a lock has one holder at a time, and its LockIndex counts them", {
   },
 });
 
-const pausedForAMinute = ok([1, 59_999], "impair", { impairment: "paused", role: "voter" }, null);
-/** A restore gets no response, and a minute later it ends a lock-delay. */
-const lateRestore = [save(at(0)), info(restore(at(2))), acquire(60_000, "a"), destroy(60_001, "a"), acquire(60_002, "b")];
-
 specify("a lock stays free for the lock-delay of a destroyed session", {
   accepts: {
     "a holder after the delay": [acquire(1, "a"), destroy(2, "a"), acquire(500, "b", false), acquire(1002, "b")],
@@ -114,10 +110,8 @@ specify("a lock stays free for the lock-delay of a destroyed session", {
       acquire(4, "b"),
     ],
     "an early holder after a restore": [save(at(0)), acquire(1, "a"), destroy(2, "a"), restore(at(3)), acquire(4, "b")],
-    "an early holder after a restore that waited for a paused agent": [pausedForAMinute, ...lateRestore],
   },
   rejects: {
-    "an early holder long after an indeterminate restore": lateRestore,
     "a holder within the delay": [acquire(1, "a"), destroy(2, "a"), acquire(900, "b")],
     "an early holder after a refused release": [acquire(1, "a"), destroy(2, "a"), release(3, "a", false), acquire(4, "b")],
   },
@@ -148,6 +142,7 @@ const converge = (after: FaultKind, ports: Record<string, number> = {}) => ok(at
 
 /** A deregistration gets no response, and a minute later it undoes a newer registration. */
 const lateDeregistration = [info(deregister(2)), register(60_000, 81), ok(at(60_001), "converge", { after: "pause-leader" }, {})];
+const pausedForAMinute = ok([1, 59_999], "impair", { impairment: "paused", role: "voter" }, null);
 
 specify("an agent keeps the registrations that it has acknowledged", {
   accepts: {

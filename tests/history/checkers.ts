@@ -131,7 +131,7 @@ const clockError: Millis = 20;
  * have its answer earlier than one lock-delay after the first request to destroy the session.
  */
 function lockDelays(history: History): Result {
-  const restores = extendOverPauses(history, select(history, "restore").filter(isPossible));
+  const restores = select(history, "restore").filter(isPossible);
   const anomalies: string[] = [];
   let checked = 0;
   const ops = select(history, "acquire", "release", "destroy-session").filter(isPossible);
@@ -195,21 +195,21 @@ function durability(history: History): Result {
 type Change = Op<"register" | "deregister">;
 
 function changesOfServices(history: History): Map<string, Change[]> {
-  const changes = extendOverPauses(history, select(history, "register", "deregister").filter(isPossible));
+  const pauses = select(history, "impair").filter(({ input }) => input.impairment === "paused");
+  const changes = select(history, "register", "deregister")
+    .filter(isPossible)
+    .map((change) => extendOverPause(change, pauses));
   return groupBy(changes, ({ input }) => input.id);
 }
 
 /** A request that got no response from a paused agent waits in its socket until it resumes. */
-function extendOverPauses<Some extends Op>(history: History, ops: readonly Some[]): Some[] {
-  const pauses = select(history, "impair").filter(({ input }) => input.impairment === "paused");
-  return ops.map((op) => {
-    if (op.type !== "info") return op;
+function extendOverPause(change: Change, pauses: History): Change {
+  if (change.type !== "info") return change;
 
-    const pause = pauses.find(
-      ({ node, invoke, complete }) => node === op.node && invoke <= op.complete && op.complete < complete,
-    );
-    return pause === undefined ? op : { ...op, complete: pause.complete };
-  });
+  const pause = pauses.find(
+    ({ node, invoke, complete }) => node === change.node && invoke <= change.complete && change.complete < complete,
+  );
+  return pause === undefined ? change : { ...change, complete: pause.complete };
 }
 
 /**
