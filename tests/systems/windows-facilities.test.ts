@@ -1,5 +1,5 @@
 /** An agent uses the files, pipes, services and CAs of Windows, under Wine. */
-import { X509Certificate } from "node:crypto";
+import { randomUUID, X509Certificate } from "node:crypto";
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { assert, describe, itWithCleanup } from "../support/harness.ts";
@@ -115,16 +115,38 @@ describe("an agent under Wine", needsWine, () => {
       await assertFacilitiesWork(wine, await startAgent(wine, runtime));
     });
 
-  itWithCleanup("an agent on deno reads the host ID from the registry many times without a panic", async (test) => {
+  itWithCleanup("an agent reads the host ID from the registry only once", async (test) => {
     const wine = new Wine();
     test.after(() => wine.stop());
     const { agent, http } = await startAgent(wine, ["deno", "run", "--allow-all"]);
     await agent.said(/running!/);
+    const hostId = async () => JSON.parse(await (await fetch(`http://127.0.0.1:${http}/v1/agent/host`)).text()).Host.hostid;
+    const first = await hostId();
 
-    // Each request starts reg.exe, and the panic is a race.
-    for (let request = 0; request < 250; request++) {
-      const response = await fetch(`http://127.0.0.1:${http}/v1/agent/host`).catch(() => assert.fail(agent.output()));
-      assert.match(await response.text(), /"hostid":"[\da-f-]{36}"/i);
-    }
+    const key = "HKLM\\SOFTWARE\\Microsoft\\Cryptography";
+    assert.equal((await wine.run(["reg", "add", key, "/v", "MachineGuid", "/d", randomUUID(), "/f"])).code, 0);
+
+    assert.match(first, /^[\da-f-]{36}$/);
+    assert.equal(await hostId(), first);
+  });
+});
+
+/** The panic is a race, which about one in 250 child processes hits. */
+const manySystemPrograms = `import { outputOf, windowsProgram } from "./adapters/node-api/system/system-program.ts";
+for (let run = 0; run < 250; run++) {
+  if ((await outputOf(windowsProgram("reg"), ["query", "HKLM"])) === undefined) throw new Error("reg.exe failed");
+}`;
+
+describe("outputOf under Wine", needsWine, () => {
+  itWithCleanup("outputOf runs a system program many times on Deno without a panic", async (test) => {
+    const wine = new Wine();
+    test.after(() => wine.stop());
+    for (const directory of ["core", "adapters/node-api/system"])
+      cpSync(join(root, directory), join(wine.drive, directory), { recursive: true });
+    writeFileSync(join(wine.drive, "main.ts"), manySystemPrograms);
+
+    const { code, output } = await wine.run(["deno", "run", "--allow-all", "main.ts"]);
+
+    assert.equal(code, 0, output);
   });
 });

@@ -160,11 +160,19 @@ export async function machineUuid(): Promise<string | undefined> {
   return [hash.slice(0, 8), hash.slice(8, 12), hash.slice(12, 16), hash.slice(16, 20), hash.slice(20, 32)].join("-");
 }
 
+let cachedMachineId: Promise<string> | undefined;
+
+/** Read only once, because that can block the thread, and clients choose how often we need it. */
+function machineId(): Promise<string> {
+  cachedMachineId ??= readMachineId();
+  return cachedMachineId;
+}
+
 /**
  * The id of the mainboard, which only root may read. If there is none, the id of the installation,
  * or else an id that changes with each boot.
  */
-async function machineId(): Promise<string> {
+async function readMachineId(): Promise<string> {
   const uuidIn = (output = ""): string => /(?:IOPlatformUUID|REG_SZ)\W+([\w-]{36})/.exec(output)?.[1]?.toLowerCase() ?? "";
   if (process.platform === "darwin") return uuidIn(await outputOf("/usr/sbin/ioreg", ["-rd1", "-c", "IOPlatformExpertDevice"]));
   if (process.platform === "win32")
