@@ -203,6 +203,17 @@ describe("consul.fetch and the Fetch standard", () => {
     await assert.rejects(site.said("http://early/", { method: "POST", body: createReadStream("missing") as never }), /ENOENT/);
   });
 
+  it("consul.fetch rejects with the caller's stack if the stream of a body yields a number", async () => {
+    using site = createSite(agent.url!);
+    await site.start("stack", "stack", {}, echo);
+    async function uploadNumber(): Promise<void> {
+      const body = new ReadableStream({ pull: (controller) => controller.enqueue(5) });
+      await site.consul.fetch("http://stack/", { method: "POST", body, duplex: "half" } as RequestInit);
+    }
+
+    await assert.rejects(uploadNumber(), { name: "TypeError", message: /must yield bytes/, stack: /uploadNumber/ });
+  });
+
   it("consul.fetch sends the bytes of generators, arrays, views, and streams without an iterator", async () => {
     using site = createSite(agent.url!);
     await site.start("bytes", "bytes", {}, echo);

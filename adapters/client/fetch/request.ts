@@ -34,12 +34,13 @@ export async function fetchService(context: FetchContext, input: string | URL | 
   try {
     return await fetchWithRedirects(context, input, given);
   } catch (error) {
-    if (!(error instanceof TypeError) || error instanceof FetchError) throw error;
+    if (!(error instanceof TypeError)) throw error;
 
     // An aborted call must reject with the signal's own reason, even if that is a TypeError.
     const signal = given?.signal ?? (input as Request | undefined)?.signal;
     if (error === signal?.reason) throw error;
 
+    // A FetchError is wrapped, too, because one from the upload lacks the caller's stack.
     throw new FetchError(error.message, { cause: error });
   }
 }
