@@ -63,10 +63,11 @@ class HandClock {
 
 const silent = { log() {}, enabled: () => false, child: () => silent };
 
-async function serving(
-  act: (dial: () => Promise<ByteStream>, clock: HandClock) => Promise<void>,
-  isSecure = false,
-): Promise<void> {
+const connectionsPerClientMax = 100;
+
+type Dial = (options?: { allowsHalfOpen: boolean }) => Promise<ByteStream>;
+
+async function serving(act: (dial: Dial, clock: HandClock) => Promise<void>, isSecure = false): Promise<void> {
   const clock = new HandClock();
   // One address may hold 150 MB of it, which is seven large responses.
   const budget = new ConnectionBudget(200_000_000);
@@ -91,10 +92,10 @@ async function serving(
       request.method === "PUT"
         ? request.body(1000).then((body) => ({ status: 200, headers: [], body }))
         : { status: 200, headers: [], body: bodyOf(request.target) },
-    limits: { headerBytesMax: 65_536, connectionsPerClientMax: () => 100 },
+    limits: { headerBytesMax: 65_536, connectionsPerClientMax: () => connectionsPerClientMax },
   });
   try {
-    await act(() => streams.connect(listener.local as Address, { timeout: ample }), clock);
+    await act((options) => streams.connect(listener.local as Address, { timeout: ample, ...options }), clock);
   } finally {
     const closed = listener.close(0);
     clock.turn(1);
@@ -192,6 +193,85 @@ describe("time limits of the HTTP server", () => {
         length += part.length;
         assert.ok(length < 20_000_000, "the whole response has arrived");
       }
+    }));
+});
+
+describe("a connection beyond a client's limit", () => {
+  const request = utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n");
+
+  /** Uses up the limit. Returns a function that waits until the server has seen all earlier I/O. */
+  async function fillLimit(dial: Dial): Promise<() => Promise<void>> {
+    const admitted = await dial();
+    for (let count = 1; count < connectionsPerClientMax; count++) await dial();
+    return async () => {
+      for (let round = 0; round < 3; round++) {
+        admitted.write(request);
+        assert.match(text((await admitted.read()) ?? utf8("")), /200 OK/);
+      }
+    };
+  }
+
+  /** Connects, and reads the 429 up to the end of the stream. The client's side stays open. */
+  async function dialRefused(dial: Dial): Promise<ByteStream> {
+    const refused = await dial({ allowsHalfOpen: true });
+    assert.match(text((await refused.read()) ?? utf8("")), /^HTTP\/1.1 429/);
+    assert.equal(await refused.read(), undefined);
+    return refused;
+  }
+
+  /** Only the write after the one that has caused a reset fails. */
+  async function isReset(refused: ByteStream, settle: () => Promise<void>): Promise<boolean> {
+    for (let count = 0; count < 2; count++) {
+      refused.write(request);
+      await settle();
+    }
+    return refused.drained().then(
+      () => false,
+      () => true,
+    );
+  }
+
+  it("the HTTP server accepts the request of a refused connection without a reset, but not for long", () =>
+    serving(async (dial, clock) => {
+      const settle = await fillLimit(dial);
+      const refused = await dialRefused(dial);
+      assert.equal(await isReset(refused, settle), false);
+
+      clock.turn(readHeaderTimeout / 2);
+
+      await waitFor(() => isReset(refused, settle), Boolean);
+    }));
+
+  it("the HTTP server keeps only 64 refused connections of a client open, and sends the 429 to more", () =>
+    serving(async (dial) => {
+      const settle = await fillLimit(dial);
+      const first = await dialRefused(dial);
+      for (let count = 1; count < 64; count++) await dialRefused(dial);
+      const beyond = await dialRefused(dial);
+      await waitFor(() => isReset(beyond, settle), Boolean);
+
+      await first.closeWrite();
+
+      await waitFor(
+        async () => isReset(await dialRefused(dial), settle),
+        (wasReset) => !wasReset,
+      );
+    }));
+
+  it("the HTTP server stops reading a refused connection that keeps sending", () =>
+    serving(async (dial, clock) => {
+      const settle = await fillLimit(dial);
+      const refused = await dialRefused(dial);
+      for (let count = 0; count < 32; count++) refused.write(new Uint8Array(1_000_000));
+      const hasSentAll = refused.drained().then(
+        () => true,
+        () => false,
+      );
+      for (let count = 0; count < 32; count++) await settle();
+
+      clock.turn(readHeaderTimeout / 2);
+
+      assert.equal(await hasSentAll, false);
     }));
 });
 

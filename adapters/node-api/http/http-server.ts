@@ -22,7 +22,7 @@ import { lazyBuiltin } from "../system/builtin.ts";
 import { type AdmittedClient, PerIpLimiter } from "./connection/clients.ts";
 import { Exchange } from "./connection/exchange.ts";
 import { callFetchHandler } from "./connection/fetch.ts";
-import { HttpConnection, type SharedServerContext, type TimeoutTarget } from "./connection/http-connection.ts";
+import { HttpConnection, lingerBytesMax, type SharedServerContext, type TimeoutTarget } from "./connection/http-connection.ts";
 import { HttpQueues } from "./connection/queues.ts";
 import { createHttp2 } from "./http2.ts";
 import { HttpsHandshakes } from "./https-handshake.ts";
@@ -62,8 +62,8 @@ const streamHeaderBytesMax = 256 * 1024;
 const connectionBytesMax = 192 * 1024;
 
 /**
- * How many connections beyond a client's limit get a handshake, just to receive an error. A single
- * client can have at most half. Further ones are closed silently.
+ * How many connections beyond a client's limit stay open just to receive an error, at all listeners
+ * together. A single client can have at most half. Further ones are closed at once.
  */
 const rejectionsMax = 128;
 
@@ -95,11 +95,12 @@ export function createHttpServer(
   const refusals = new RefusalLog(clock, logger, warnings);
   const clients = new PerIpLimiter(admission, refusals);
   const http2 = createHttp2(clock);
+  let rejections: FairSemaphore | undefined;
   return {
     async serve(options) {
       admission.budget();
       const handshakes = new HttpsHandshakes(clock, admission.descriptorsMax, refusals);
-      const rejections = new FairSemaphore(Math.min(rejectionsMax, unauthenticatedSlotsOf(admission.descriptorsMax)));
+      rejections ??= new FairSemaphore(Math.min(rejectionsMax, unauthenticatedSlotsOf(admission.descriptorsMax)));
       const connections = new Connections(clock, options, logger, {
         admission,
         clients,
@@ -209,7 +210,7 @@ class Connections implements SharedServerContext {
     const client = this.#resources.clients.admit(from, account, connectionsMax);
     if (tls !== undefined)
       void (client === undefined ? this.#refuseSecure(socket, account, tls()) : this.#secure(socket, client, tls()));
-    else if (client === undefined) socket.end(tooManyConnections, () => socket.destroy());
+    else if (client === undefined) this.#refuse(socket, from.host);
     else this.#serve(socket, client);
   }
 
@@ -230,6 +231,11 @@ class Connections implements SharedServerContext {
     secure.resume();
   }
 
+  #refuse(socket: Socket, host: string): void {
+    if (this.#resources.rejections.take(host)) this.#sendRefusal(socket, host);
+    else socket.end(tooManyConnections, () => socket.destroy());
+  }
+
   /** The handshake is paid from the same budget of time as all others. */
   async #refuseSecure(socket: Socket, account: ConnectionAccount, options: TlsOptions): Promise<void> {
     const { rejections } = this.#resources;
@@ -237,14 +243,27 @@ class Connections implements SharedServerContext {
     if (!rejections.take(host)) return void socket.destroy();
     const secured = await this.#handshake(socket, account, { ...options, protocols: ["http/1.1"] });
     if (secured === undefined) return rejections.leave(host);
-    const secure = secured.socket;
-    const forget = this.#track({ waitsFor: "end", since: this.#clock.monotonic(), destroy: () => secure.destroy() });
-    secure.once("close", () => {
+    this.#sendRefusal(secured.socket, host);
+  }
+
+  /**
+   * Sends a 429, and waits for the client to close. If we closed first, the client's request would
+   * cause a reset, after which Windows discards the response. Releases the slot in `rejections`.
+   */
+  #sendRefusal(socket: Socket, host: string): void {
+    const forget = this.#track({ waitsFor: "end", since: this.#clock.monotonic(), destroy: () => socket.destroy() });
+    socket.once("close", () => {
       forget();
-      rejections.leave(host);
+      this.#resources.rejections.leave(host);
     });
-    secure.end(tooManyConnections);
-    secure.resume();
+
+    let discardedBytes = 0;
+    socket.on("data", (chunk: Uint8Array) => {
+      discardedBytes += chunk.length;
+      if (discardedBytes > lingerBytesMax) socket.pause();
+    });
+    socket.end(tooManyConnections);
+    socket.resume();
   }
 
   /** Resolves with a paused socket. Closes the connection and returns undefined if that fails. */

@@ -24,7 +24,7 @@ const sentAheadBytesMax = 65_536;
 /**
  * After its last response, a connection still reads this much, so the client can read the response.
  */
-const lingerBytesMax = 1_048_576;
+export const lingerBytesMax = 1_048_576;
 /**
  * A longer request joins no batch. Handlers work in microtasks, after the whole batch has begun, so
  * the scheduler cannot hold back any of its members, however long their bodies take.
