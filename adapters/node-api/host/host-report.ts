@@ -160,31 +160,32 @@ export async function machineUuid(): Promise<string | undefined> {
   return [hash.slice(0, 8), hash.slice(8, 12), hash.slice(12, 16), hash.slice(16, 20), hash.slice(20, 32)].join("-");
 }
 
-let cachedMachineId: Promise<string> | undefined;
-
-/** Read only once, because that can block the thread, and clients choose how often we need it. */
-function machineId(): Promise<string> {
-  cachedMachineId ??= readMachineId();
-  return cachedMachineId;
-}
-
 /**
  * The id of the mainboard, which only root may read. If there is none, the id of the installation,
  * or else an id that changes with each boot.
  */
-async function readMachineId(): Promise<string> {
+async function machineId(): Promise<string> {
   const uuidIn = (output = ""): string => /(?:IOPlatformUUID|REG_SZ)\W+([\w-]{36})/.exec(output)?.[1]?.toLowerCase() ?? "";
   if (process.platform === "darwin") return uuidIn(await outputOf("/usr/sbin/ioreg", ["-rd1", "-c", "IOPlatformExpertDevice"]));
-  if (process.platform === "win32")
-    return uuidIn(
-      await outputOf(windowsProgram("reg"), ["query", "HKLM\\SOFTWARE\\Microsoft\\Cryptography", "/v", "MachineGuid"]),
-    );
+  if (process.platform === "win32") return uuidIn(await queryMachineGuid());
   const board = (await read("/sys/class/dmi/id/product_uuid")).trim();
   if (board !== "") return board.toLowerCase();
   const parts = /^([0-9a-f]{8})([0-9a-f]{4})([0-9a-f]{4})([0-9a-f]{4})([0-9a-f]{12})$/.exec(
     (await read("/etc/machine-id")).trim(),
   );
   return parts === null ? (await read("/proc/sys/kernel/random/boot_id")).trim() : parts.slice(1).join("-");
+}
+
+let machineGuidQuery: Promise<string | undefined> | undefined;
+
+/**
+ * Runs reg.exe only once, even if it fails. On Deno it blocks the thread, and a client could
+ * otherwise start it with every request.
+ */
+function queryMachineGuid(): Promise<string | undefined> {
+  const key = "HKLM\\SOFTWARE\\Microsoft\\Cryptography";
+  machineGuidQuery ??= outputOf(windowsProgram("reg"), ["query", key, "/v", "MachineGuid"]);
+  return machineGuidQuery;
 }
 
 function familyOf(platform: string, like: string): string {
