@@ -67,12 +67,15 @@ const connectionsPerClientMax = 100;
 
 type Dial = (options?: { allowsHalfOpen: boolean }) => Promise<ByteStream>;
 
-async function serving(act: (dial: Dial, clock: HandClock) => Promise<void>, isSecure = false): Promise<void> {
+async function serving(
+  act: (dial: Dial, clock: HandClock) => Promise<void>,
+  { isSecure = false, descriptorsMax = 8192 } = {},
+): Promise<void> {
   const clock = new HandClock();
   // One address may hold 150 MB of it, which is seven large responses.
   const budget = new ConnectionBudget(200_000_000);
   const admission = new ConnectionAdmission(
-    () => undefined,
+    () => descriptorsMax,
     { log() {} },
     () => budget,
   );
@@ -242,21 +245,27 @@ describe("a connection beyond a client's limit", () => {
       await waitFor(() => isReset(refused, settle), Boolean);
     }));
 
-  it("the HTTP server keeps only 64 refused connections of a client open, and sends the 429 to more", () =>
-    serving(async (dial) => {
-      const settle = await fillLimit(dial);
-      const first = await dialRefused(dial);
-      for (let count = 1; count < 64; count++) await dialRefused(dial);
-      const beyond = await dialRefused(dial);
-      await waitFor(() => isReset(beyond, settle), Boolean);
+  for (const [descriptorsMax, openMax] of [
+    [8192, 64],
+    [1024, 16],
+  ] as const)
+    it(`the HTTP server with ${descriptorsMax} descriptors keeps ${openMax} refused connections of a client open`, () =>
+      serving(
+        async (dial) => {
+          const settle = await fillLimit(dial);
+          for (let count = 1; count < openMax; count++) await dialRefused(dial);
+          const last = await dialRefused(dial);
+          const beyond = await dialRefused(dial);
+          await waitFor(() => isReset(beyond, settle), Boolean);
+          assert.equal(await isReset(last, settle), false);
 
-      await first.closeWrite();
+          await last.closeWrite();
 
-      await waitFor(
-        async () => isReset(await dialRefused(dial), settle),
-        (wasReset) => !wasReset,
-      );
-    }));
+          const staysOpen = async () => !(await isReset(await dialRefused(dial), settle));
+          await waitFor(staysOpen, Boolean);
+        },
+        { descriptorsMax },
+      ));
 
   it("the HTTP server stops reading a refused connection that keeps sending", () =>
     serving(async (dial, clock) => {
@@ -277,18 +286,21 @@ describe("a connection beyond a client's limit", () => {
 
 describe("time limits in HTTP/2", () => {
   const endsAfter = (limit: number, begin: readonly Uint8Array[], hasEnded: (peer: Http2Peer) => boolean): Promise<void> =>
-    serving(async (dial, clock) => {
-      const peer = new Http2Peer(
-        await createTls(createClock()).wrap(await dial(), "client", { ...tlsOptions("client"), protocols: ["h2"] }),
-      );
-      peer.send(...begin);
-      for (let round = 0; round < 3; round++) await peer.ping();
-      clock.turn(limit - 2 * timeoutSweepInterval);
-      await peer.ping();
-      assert.equal(hasEnded(peer), false, "still within the limit");
-      clock.turn(3 * timeoutSweepInterval);
-      await peer.until(() => hasEnded(peer));
-    }, true);
+    serving(
+      async (dial, clock) => {
+        const peer = new Http2Peer(
+          await createTls(createClock()).wrap(await dial(), "client", { ...tlsOptions("client"), protocols: ["h2"] }),
+        );
+        peer.send(...begin);
+        for (let round = 0; round < 3; round++) await peer.ping();
+        clock.turn(limit - 2 * timeoutSweepInterval);
+        await peer.ping();
+        assert.equal(hasEnded(peer), false, "still within the limit");
+        clock.turn(3 * timeoutSweepInterval);
+        await peer.until(() => hasEnded(peer));
+      },
+      { isSecure: true },
+    );
   const isReset = (peer: Http2Peer): boolean => peer.stream(1).reset !== undefined && !peer.isClosed;
 
   it("the HTTP/2 server resets a stream with an incomplete body after the request timeout", () =>
@@ -305,21 +317,24 @@ describe("time limits in HTTP/2", () => {
 
 describe("responses that a client of HTTP/2 has not read", () => {
   it("the HTTP/2 server answers no write with 429 while a client leaves too many responses unread", () =>
-    serving(async (dial) => {
-      const peer = new Http2Peer(
-        await createTls(createClock()).wrap(await dial(), "client", { ...tlsOptions("client"), protocols: ["h2"] }),
-      );
-      const statusOn = (id: number) => peer.stream(id).headers[":status"];
-      for (let id = 1; id < 15; id += 2) peer.send(requestFrame(id, { ":path": "/own" }));
-      await peer.until(() => statusOn(13) !== undefined);
-      peer.send(
-        requestFrame(15, { ":path": "/own" }),
-        requestFrame(17, { ":method": "POST" }),
-        requestFrame(19, { ":method": "POST", ":path": "/own" }),
-      );
-      await peer.until(() => [15, 17, 19].every((id) => (statusOn(id) ?? peer.stream(id).reset) !== undefined));
-      assert.deepEqual([15, 17, 19].map(statusOn), ["429", "200", undefined]);
-    }, true));
+    serving(
+      async (dial) => {
+        const peer = new Http2Peer(
+          await createTls(createClock()).wrap(await dial(), "client", { ...tlsOptions("client"), protocols: ["h2"] }),
+        );
+        const statusOn = (id: number) => peer.stream(id).headers[":status"];
+        for (let id = 1; id < 15; id += 2) peer.send(requestFrame(id, { ":path": "/own" }));
+        await peer.until(() => statusOn(13) !== undefined);
+        peer.send(
+          requestFrame(15, { ":path": "/own" }),
+          requestFrame(17, { ":method": "POST" }),
+          requestFrame(19, { ":method": "POST", ":path": "/own" }),
+        );
+        await peer.until(() => [15, 17, 19].every((id) => (statusOn(id) ?? peer.stream(id).reset) !== undefined));
+        assert.deepEqual([15, 17, 19].map(statusOn), ["429", "200", undefined]);
+      },
+      { isSecure: true },
+    ));
 });
 
 describe("responses that a client of HTTP/1.1 has not read", () => {

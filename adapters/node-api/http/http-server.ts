@@ -2,7 +2,6 @@ import type { Server, Socket } from "node:net";
 import { messageOf, unreachable } from "../../../core/errors/errors.ts";
 import { FairSemaphore } from "../../../core/limits/fair-semaphore.ts";
 import { RefusalLog } from "../../../core/limits/refusal-log.ts";
-import { unauthenticatedSlotsOf } from "../../../core/limits/unauthenticated.ts";
 import type { Clock, Timer } from "../../../core/ports/clock.ts";
 import type { ConnectionAccount } from "../../../core/ports/connection-account.ts";
 import type { HttpServeOptions, HttpServer } from "../../../core/ports/http.ts";
@@ -66,6 +65,8 @@ const connectionBytesMax = 192 * 1024;
  * together. A single client can have at most half. Further ones are closed at once.
  */
 const rejectionsMax = 128;
+/** Their file descriptors come from the reserve for Raft and files, so their share is small. */
+const rejectionsDescriptorShare = 1 / 32;
 
 const net = lazyBuiltin<typeof import("node:net")>("node:net");
 
@@ -100,7 +101,7 @@ export function createHttpServer(
     async serve(options) {
       admission.budget();
       const handshakes = new HttpsHandshakes(clock, admission.descriptorsMax, refusals);
-      rejections ??= new FairSemaphore(Math.min(rejectionsMax, unauthenticatedSlotsOf(admission.descriptorsMax)));
+      rejections ??= new FairSemaphore(Math.min(rejectionsMax, Math.ceil(admission.descriptorsMax * rejectionsDescriptorShare)));
       const connections = new Connections(clock, options, logger, {
         admission,
         clients,
