@@ -42,7 +42,7 @@ describe("a fresh clone under Wine, with Node", needsWine, () => {
 
   it("`npm run demo` in cmd loses no request before its crash", async () => {
     const output = await type("npm run demo");
-    assert.deepEqual(output.match(/\d+ failed/g)?.slice(0, 6), Array(6).fill("0 failed"), output);
+    assert.deepEqual(output.match(/(?<=requests, )\d+ failed/g)?.slice(0, 6), Array(6).fill("0 failed"), output);
     assert.match(output, /payments .*v3: \d+/);
   });
 
