@@ -106,6 +106,14 @@ async function serving(
   }
 }
 
+/** Makes a few requests, after which the server has read what other connections sent before. */
+async function waitForServerToRead(stream: ByteStream): Promise<void> {
+  for (let round = 0; round < 3; round++) {
+    stream.write(utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n"));
+    assert.match(text((await stream.read()) ?? utf8("")), /200 OK/);
+  }
+}
+
 /**
  * Sends `begin`, and waits for the end of the connection. Before that, it makes sure that the
  * server has read the bytes, by requests on another connection.
@@ -115,10 +123,7 @@ async function hangs(begin: string, limit: number): Promise<void> {
     const stream = await dial();
     stream.write(utf8(begin));
     const other = await dial();
-    for (let round = 0; round < 3; round++) {
-      other.write(utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n"));
-      assert.match(text((await other.read()) ?? utf8("")), /200 OK/);
-    }
+    await waitForServerToRead(other);
     let ended = false;
     const end = stream.read().then(
       () => undefined,
@@ -147,10 +152,7 @@ describe("time limits of the HTTP server", () => {
       const stream = await dial();
       stream.write(utf8("GET /a HTTP/1.1\r\nHo"));
       const other = await dial();
-      for (let round = 0; round < 3; round++) {
-        other.write(utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n"));
-        assert.match(text((await other.read()) ?? utf8("")), /200 OK/);
-      }
+      await waitForServerToRead(other);
       clock.stall(3 * readHeaderTimeout);
       stream.write(utf8("st: x\r\n\r\n"));
       assert.match(text((await stream.read()) ?? utf8("")), /200 OK/);
@@ -206,12 +208,7 @@ describe("a connection beyond a client's limit", () => {
   async function fillLimit(dial: Dial): Promise<() => Promise<void>> {
     const admitted = await dial();
     for (let count = 1; count < connectionsPerClientMax; count++) await dial();
-    return async () => {
-      for (let round = 0; round < 3; round++) {
-        admitted.write(request);
-        assert.match(text((await admitted.read()) ?? utf8("")), /200 OK/);
-      }
-    };
+    return () => waitForServerToRead(admitted);
   }
 
   /** Connects, and reads the 429 up to the end of the stream. The client's side stays open. */
@@ -222,7 +219,7 @@ describe("a connection beyond a client's limit", () => {
     return refused;
   }
 
-  /** Only the write after the one that has caused a reset fails. */
+  /** Writes twice, because the first write only causes the reset, and the second one fails. */
   async function isReset(refused: ByteStream, settle: () => Promise<void>): Promise<boolean> {
     for (let count = 0; count < 2; count++) {
       refused.write(request);
