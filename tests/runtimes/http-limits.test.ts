@@ -106,10 +106,12 @@ async function serving(
   }
 }
 
+const request = utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n");
+
 /** Makes a few requests, after which the server has read what other connections sent before. */
 async function waitForServerToRead(stream: ByteStream): Promise<void> {
   for (let round = 0; round < 3; round++) {
-    stream.write(utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n"));
+    stream.write(request);
     assert.match(text((await stream.read()) ?? utf8("")), /200 OK/);
   }
 }
@@ -133,7 +135,7 @@ async function hangs(begin: string, limit: number): Promise<void> {
       ended = true;
     });
     clock.turn(limit - 2 * timeoutSweepInterval);
-    other.write(utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n"));
+    other.write(request);
     assert.match(text((await other.read()) ?? utf8("")), /200 OK/);
     assert.equal(ended, false, "still within the limit");
     clock.turn(3 * timeoutSweepInterval);
@@ -202,8 +204,6 @@ describe("time limits of the HTTP server", () => {
 });
 
 describe("a connection beyond a client's limit", () => {
-  const request = utf8("GET /a HTTP/1.1\r\nHost: x\r\n\r\n");
-
   /** Uses up the limit. Returns a function that waits until the server has seen all earlier I/O. */
   async function fillLimit(dial: Dial): Promise<() => Promise<void>> {
     const admitted = await dial();
