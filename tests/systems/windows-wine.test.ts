@@ -1,13 +1,16 @@
-/** The Wine that scripts/peers/wine installs is fit to run the other tests. */
+/** Tests the workaround in scripts/peers/wine for a use after free in Wine's server. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, itWithCleanup } from "../support/harness.ts";
 import { needsWine, Wine } from "../support/wine.ts";
 
-/** The C library then overwrites all memory that is freed, so that a later use of it crashes. */
+/** Makes glibc overwrite freed memory, so that a use after free crashes reliably. */
 const overwriteFreedMemory = { GLIBC_TUNABLES: "glibc.malloc.perturb=170:glibc.malloc.tcache_count=0:glibc.malloc.mxfast=0" };
 
-/** `end()` flushes a pipe in another thread, and `destroy()` closes it meanwhile. */
+/**
+ * `end()` flushes a pipe in another thread, and `destroy()` closes it meanwhile. That is a race, so
+ * the program repeats it many times, and waits one to three event loop turns between the two calls.
+ */
 const closeWhileFlushing = String.raw`import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { setImmediate } from "node:timers/promises";
