@@ -187,9 +187,12 @@ export class ClusterHealthMonitor {
     const { clock, raft } = this.#options;
     const begun = clock.monotonic();
     // A server that has answered at once must not trail by the writes made while another is slow.
-    const { lastIndex } = raft;
+    const { lastIndex, lastTerm } = raft;
     const stats = await this.#fetchStats();
     if (stage !== this.#stage) return;
+    // Servers that answered before the first entry of this term would look unhealthy.
+    if (raft.lastTerm !== lastTerm) return this.#poll(stage);
+
     this.#current = computeClusterHealth({
       ...this.#view(),
       lastIndex,

@@ -161,7 +161,7 @@ function watchOver(
   readonly clock: VirtualClock;
   readonly watch: ClusterHealthMonitor;
   readonly values: Record<string, number[]>;
-  readonly raft: { lastIndex: number };
+  readonly raft: { lastIndex: number; lastTerm: number };
 } {
   const clock = new VirtualClock();
   const { servers, members, lastIndex, lastTerm } = view();
@@ -200,6 +200,15 @@ describe("ClusterHealthMonitor", () => {
     assert.equal(judged(), undefined);
     await clock.advance(10_000);
     assert.deepEqual([callCount, clock.pending], [6, 0]);
+  });
+
+  it("ClusterHealthMonitor asks again if the first entry of its term is stored while it waits for answers", async () => {
+    const { watch, raft } = watchOver(async () => ({ ...well, lastTerm: raft.lastTerm }));
+    watch.start();
+    raft.lastTerm++;
+    await settle();
+    assert.equal(watch.current.healthy, true);
+    watch.stop();
   });
 
   it("ClusterHealthMonitor sets its gauges, and allows two heartbeats on top of last_contact_threshold", async () => {
