@@ -8,7 +8,7 @@ import { useLive } from "../base/live.ts";
 import { defineMessages, displayName, plural, shellQuote } from "../base/messages.ts";
 import { datacenter } from "../base/router.ts";
 import { durationText, hour, minute } from "../base/time.ts";
-import { explainError } from "../parts/notices.tsx";
+import { explainError, NoticeErrorDetails } from "../parts/notices.tsx";
 import { Button, CopyableLine, closeDialog, Dialog, HealthIcon, SegmentedControl } from "../parts/parts.ts";
 
 const t = defineMessages(
@@ -75,7 +75,7 @@ export function AddNode() {
       ) : (
         <JoinCodeForm onCreated={setCreated} />
       )}
-      {error && !isMissing && <Warning text={explainError(error).details} />}
+      {error && !isMissing && <ListError error={error} />}
       {others.length > 0 && <h3 class="h3">{t.others}</h3>}
       {others.map((code) => (
         <Listed key={code.ID} code={code} />
@@ -84,6 +84,16 @@ export function AddNode() {
         <Button onClick={closeDialog}>{t.close}</Button>
       </p>
     </Dialog>
+  );
+}
+
+function ListError({ error }: { error: unknown }) {
+  const explanation = explainError(error);
+  return (
+    <>
+      <Warning text={explanation.text} />
+      <NoticeErrorDetails {...explanation} />
+    </>
   );
 }
 

@@ -56,7 +56,7 @@ export function explainError(error: unknown): { text: string; details: string } 
   return { text: /No cluster leader/.test(details) ? t.leaderless : t.failed, details };
 }
 
-export function NoticeErrorDetails({ text, details }: Notice) {
+export function NoticeErrorDetails({ text, details }: Pick<Notice, "text" | "details">) {
   if (!details) return null;
   const denial = parsePermissionDenied(details);
   if (denial)
