@@ -61,10 +61,12 @@ export {
 export type {
   DiscoveryContext,
   DiscoveryKey,
+  DiscoveryKeys,
   DiscoveryOptions,
   DiscoveryProvider,
   DiscoveryWatchContext,
 } from "../../core/interfaces/plugin/discovery.ts";
+export { defineProvider } from "./extensions/providers.ts";
 
 // DNS zones.
 

@@ -238,6 +238,29 @@ const unnamed: Plugin = { setup() {} };
     assert.equal(code, 0, stderr);
   });
 
+  it("a provider's required options are strings, and consul.fetch has the type of Bun's fetch", () => {
+    const source = `import { createClient } from "proconsul/client";
+import { defineProvider } from "proconsul/plugin";
+declare global {
+  namespace fetch {
+    function preconnect(url: string | URL): void;
+  }
+}
+export const byName: typeof fetch = createClient().fetch;
+defineProvider({
+  name: "list",
+  keys: { hosts: { help: "", required: true }, port: { help: "", default: "8301" }, zone: { help: "" } },
+  discover({ hosts, port, zone }) {
+    // @ts-expect-error It may be absent.
+    zone.trim();
+    return [hosts.trim(), port.trim()];
+  },
+});
+`;
+    writeFileSync(join(app, "inferred-types.ts"), source);
+    compile("--noEmit", "inferred-types.ts");
+  });
+
   it("the npm package exports the client's types from both entries, and a misspelt key of config does not compile", () => {
     const basicTypes = `BasicClient, BasicClientOptions, CallOptions, CheckOptions, Consistency, DeleteOptions, Duration, Entry,
 Instance, Kv, LockOptions, ReadOptions, Registration, RegistrationOptions, RequestOptions, Service, ServiceOptions, Value, Watch,

@@ -23,7 +23,7 @@ import type { PickContext } from "./picker.ts";
 import { fetchService } from "./request.ts";
 import { createFetchSender, type Sender } from "./sending.ts";
 import { registerHttpServer } from "./servers.ts";
-import type { Client, ClientOptions, HttpServer, InstanceTlsOptions, ServerRegistrationOptions } from "./types.ts";
+import type { Client, ClientOptions, FetchInit, HttpServer, InstanceTlsOptions, ServerRegistrationOptions } from "./types.ts";
 import { BlockingQueryCache } from "./watches.ts";
 
 const idleTimeoutDefault = 10_000;
@@ -101,6 +101,10 @@ export function assembleClient<OwnSender extends Sender>(
   const sender: OwnSender = createSender(options, transport, () => watches.checkIdle());
   const context = { discovery, sender, as, plaintext, requestTimeout };
 
+  function fetchByName(input: string | URL | Request, init?: FetchInit): Promise<Response> {
+    return fetchService(context, input, init);
+  }
+
   async function close(): Promise<void> {
     await basicClient.close();
     // A call that has ended after the watches may have left an idle connection.
@@ -109,7 +113,8 @@ export function assembleClient<OwnSender extends Sender>(
 
   const client: Client = {
     ...basicClient,
-    fetch: (input, init) => fetchService(context, input, init),
+    // Bun's `fetch` has the hint `preconnect`, which is of no use before an instance is chosen.
+    fetch: Object.assign(fetchByName, { preconnect: (): void => {} }),
     pickEndpoint: (service, options) => pickEndpoint(context, service, options),
     watchEndpoint: (service, options) => watchEndpoint({ ...context, transport: tracked, watches }, service, options),
     register(first: HttpServer | RegistrationOptions, second?: ServerRegistrationOptions) {

@@ -152,7 +152,8 @@ export interface Client extends BasicClient {
    * const response = await consul.fetch("http://orders/orders/7", { requestTimeout: "2s" });
    * if (response.ok) console.log(await response.json());
    */
-  readonly fetch: (input: string | URL | Request, init?: FetchInit) => Promise<Response>;
+  readonly fetch: ((input: string | URL | Request, init?: FetchInit) => Promise<Response>) &
+    Pick<typeof fetch, keyof typeof fetch>;
 
   /**
    * Picks an instance as `fetch` would, for a program that makes its own connections.

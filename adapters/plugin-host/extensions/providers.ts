@@ -1,6 +1,7 @@
 /** `Plugin.providers`: passes a plugin's auto-join providers to the plugin "auto-join". */
 import type {
   DiscoveryContext,
+  DiscoveryKeys,
   DiscoveryProvider,
   InternalDiscoveryContext,
   InternalDiscoveryProvider,
@@ -8,6 +9,23 @@ import type {
 import { createPluginLogger } from "../../../core/interfaces/plugin/logger.ts";
 import { formatAddress } from "../../../core/ports/mod.ts";
 import type { StatusTracker } from "../support/status.ts";
+
+/**
+ * Returns `provider` unchanged, and lets TypeScript infer the types of its options from `keys`. An
+ * option that is required or has a default is a `string`.
+ *
+ * @example
+ * import { defineProvider } from "proconsul/plugin";
+ *
+ * export default defineProvider({
+ *   name: "list",
+ *   keys: { hosts: { help: "Addresses, separated by commas.", required: true } },
+ *   discover: ({ hosts }) => hosts.split(","),
+ * });
+ */
+export function defineProvider<const Keys extends DiscoveryKeys>(provider: DiscoveryProvider<Keys>): DiscoveryProvider {
+  return provider as DiscoveryProvider;
+}
 
 /** `status` is undefined in a command, which prints the errors itself. */
 export function adaptProvider(provider: DiscoveryProvider, status?: StatusTracker): InternalDiscoveryProvider {

@@ -7,13 +7,13 @@ import type { PluginLogger } from "./logger.ts";
 import type { ExtensionPoint } from "./plugin.ts";
 
 /** Turns an entry `provider=NAME key=value …` of `retry_join` into the addresses of agents. */
-export interface DiscoveryProvider {
+export interface DiscoveryProvider<Keys extends DiscoveryKeys = DiscoveryKeys> {
   /** The NAME in `provider=NAME`. */
   readonly name: string;
   /** For `consul discover NAME`. The first line says what the provider finds. */
   readonly help?: string;
   /** If given, any other key is an error. */
-  readonly keys?: Readonly<Record<string, DiscoveryKey>>;
+  readonly keys?: Keys;
   /**
    * Returns addresses such as "10.0.0.1", "db.example.com:8301" or "[fd00::1]:8301". It is called
    * again for each retry. An error and an empty list are failures. A call may take 10 minutes, but
@@ -21,7 +21,7 @@ export interface DiscoveryProvider {
    * is no longer needed. It is the second argument, because most providers need nothing else.
    */
   discover(
-    options: DiscoveryOptions,
+    options: DiscoveryOptions<Keys>,
     signal: AbortSignal,
     context: DiscoveryContext,
   ): readonly string[] | Promise<readonly string[]>;
@@ -30,8 +30,11 @@ export interface DiscoveryProvider {
    * new result, until `signal` is aborted. It may also announce this agent to others. If it throws
    * or rejects, its signal is aborted, and it is called again later.
    */
-  watch?(options: DiscoveryOptions, context: DiscoveryWatchContext): void | Promise<void>;
+  watch?(options: DiscoveryOptions<Keys>, context: DiscoveryWatchContext): void | Promise<void>;
 }
+
+/** The keys of a provider's entries, by name. */
+export type DiscoveryKeys = Readonly<Record<string, DiscoveryKey>>;
 
 /** Declares one `key=value` of a provider's entries. A wrong entry fails with `config-invalid`. */
 export interface DiscoveryKey {
@@ -53,7 +56,9 @@ export interface DiscoveryKey {
  * All keys but `provider`, with their defaults. A key with an empty value counts as absent. All
  * calls for one entry get the same object, so it can be the key of a WeakMap.
  */
-export type DiscoveryOptions = Readonly<Record<string, string | undefined>>;
+export type DiscoveryOptions<Keys extends DiscoveryKeys = DiscoveryKeys> = {
+  readonly [Name in keyof Keys]: Keys[Name] extends { required: true } | { default: string } ? string : string | undefined;
+};
 
 /** The environment of a provider. */
 export interface DiscoveryContext {
