@@ -16,7 +16,7 @@ export async function buildWithBun({ target, scratch, output }) {
     target,
     output,
     workDirectory: scratch,
-    // Machine code needs no warm-up, and much less memory (docs/guides/sizing.md). Bun calls
+    // Machine code needs no warm-up, and much less memory. Bun calls
     // it experimental, so it is used only for the target and the release that the tests cover.
     aot: isPinned && target === "linux-x64" && target === ownTarget(),
     bunIntegrity: isPinned ? packages[`node_modules/${bunPackageFor(target)}`].integrity : undefined,

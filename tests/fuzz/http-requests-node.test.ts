@@ -51,7 +51,6 @@ interface Difference {
   readonly explains: (request: ParsedRequest, input: string) => boolean;
 }
 
-/** docs/reference/limits.md has the same list. */
 const intended: readonly Difference[] = [
   {
     what: "any token as its method",

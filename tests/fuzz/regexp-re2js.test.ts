@@ -1,6 +1,12 @@
 /**
- * Compares our regular expressions with re2js, a port of Go's engine. The intended differences are
- * in docs/reference/limits.md.
+ * Compares our regular expressions with re2js, a port of Go's engine. The intended differences:
+ *
+ * - Our limits on the size of a pattern are lower.
+ * - Like Go, and unlike re2js, we accept two groups with the same name and `[a[:]`, and reject
+ *   `\p{Assigned}` and binary properties such as `\p{Emoji}`.
+ * - Unlike both, we accept aliases such as `\p{Letter}` and `\p{Grek}`.
+ * - With `(?i)`, we may miss the other cases of a rare letter in a class, such as `[ς]`, or of a
+ *   letter whose uppercase form is several letters.
  */
 import { RE2JS, RE2JSSyntaxException } from "re2js";
 import { compileGroupFinder, compileRegex } from "../../core/formats/go/regexp.ts";

@@ -1,5 +1,5 @@
 /**
- * No cache of the read path outlives a permission. docs/internals/caches.md lists the caches, and
+ * No cache of the read path outlives a permission. core/scheduling/README.md lists the caches, and
  * the reads below pass through them.
  */
 import { after, before } from "node:test";

@@ -1,6 +1,6 @@
 /**
  * Three voters and a read replica whose processes are paused again and again, and whose wall clocks
- * are set by hours. Each timeout must end within the bounds of docs/reference/timeouts.md. The
+ * are set by hours. Each timeout must end within the bounds of docs/reference/limits.md. The
  * rules have these names:
  *
  *   no monotonic clock goes back

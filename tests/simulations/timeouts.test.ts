@@ -1,4 +1,4 @@
-/** The bounds of docs/reference/timeouts.md, with whole agents in virtual time. */
+/** The bounds of docs/reference/limits.md, with whole agents in virtual time. */
 import { describe, it } from "../support/harness.ts";
 import { runTimeoutSwarm } from "./timeout-swarm.ts";
 

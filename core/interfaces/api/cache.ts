@@ -1,4 +1,4 @@
-/** Results that an agent caches, for callers that accept stale data (docs/reference/cache.md). */
+/** Results that an agent caches, for callers that accept stale data (docs/guides/services.md). */
 
 import type { Millis } from "../../base/types/ids.ts";
 import type { QueryKind, QueryOf, QueryResults } from "../../state/catalog/model/queries.ts";

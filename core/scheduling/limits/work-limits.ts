@@ -178,7 +178,7 @@ export const itemizedTreeDeleteMax: KvTreeLimits = { rows: 1000, bytes: 2 * 1024
 export const historyPrunedPerLogEntryMax = 10_000;
 /**
  * The agent cache keeps this many watched results, and as many fetched ones
- * (docs/reference/cache.md).
+ * (docs/guides/services.md).
  */
 export const cacheEntriesMax = 2048;
 export const cacheBytesMax = 64 * 1024 * 1024;

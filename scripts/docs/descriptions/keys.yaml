@@ -47,7 +47,7 @@ Servers:
   performance.raft_multiplier: Sets fixed Raft timeouts, on a scale from 1 to 10. The heartbeat and
     election timeouts are this many seconds, and the leader's lease is half as long. By default the
     timeouts correspond to a multiplier of 5, but [the heartbeat timeout
-    adapts](timeouts.md#the-heartbeat-timeout) from 0.8 s to 5 s, and a leader steps down after 5 s.
+    adapts](limits.md#the-heartbeat-timeout) from 0.8 s to 5 s, and a leader steps down after 5 s.
   performance.rpc_hold_timeout: How long a request waits for a leader or a server before it fails. Without a leader, a request at a client agent takes about twice as long (14 s by default), because the agent tries again after a server has waited.
   raft_snapshot_threshold: The number of new log entries after which a server takes a snapshot. 0 means
     16,384. An idle server takes one at a quarter of this number.
