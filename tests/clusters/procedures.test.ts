@@ -1,5 +1,5 @@
 /**
- * The procedures that remedies link to, on the README's cluster and under DNS and HTTP traffic. The
+ * The procedures that remedies link to, on an open cluster and under DNS and HTTP traffic. The
  * settings and commands come from the listings of the guides.
  */
 import { appendFileSync, copyFileSync, readFileSync, renameSync, writeFileSync } from "node:fs";
@@ -135,12 +135,8 @@ const machines = [...servers, client];
 const webMachines = [s2, client];
 
 async function startOpenCluster(): Promise<void> {
-  const command = new Page("README.md").take("-bootstrap-expect 3");
-  const flags = command
-    .replaceAll("10.0.0.", `${network}.0.`)
-    .split(/[\s\\]+/)
-    .filter(Boolean)
-    .slice(2);
+  const joins = servers.map(({ address }) => `-retry-join=${address}`);
+  const flags = ["-server", "-bootstrap-expect=3", "-ui", "-data-dir=data", ...joins];
   for (const server of servers) server.flags = [...flags, "-retry-interval=1s"];
   await Promise.all(servers.map((server) => server.start()));
   await Promise.all(servers.map((server) => server.waitForBody("status/ready")));
@@ -259,7 +255,7 @@ describe("the procedures for a running cluster", { skip: missingProgram("jq", "j
     await assertNoOutage();
   });
 
-  it("the guide's three rounds encrypt the gossip of the README's cluster without an outage", async () => {
+  it("the guide's three rounds encrypt the gossip of an open cluster without an outage", async () => {
     const key = await s1.type(guide.take("consul keygen"));
     for (const round of [1, 2, 3]) await rollOut("gossip.hcl", guide.take(`round ${round}`).replace("KEY", key), restart);
 

@@ -92,24 +92,30 @@ describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }
     assert.equal(code, 0, stderr);
   });
 
-  it("the README's cluster command forms three servers, which a fourth agent joins with a join code", async (test) => {
-    const start = async (host: number, command: string): Promise<RunningAgent> => {
+  it("the README's commands form a cluster that needs a token, which a fourth agent joins with a join code", async (test) => {
+    const folder = temporaryFolder();
+    const init = listing("consul tls init").replaceAll("10.0.0.", `${network}.0.`).trim().split(" ").slice(1);
+    const created = await run(consulPath, [...init, "-config-dir=."], { cwd: folder });
+    assert.equal(created.code, 0, created.stderr);
+    const token = `-token=${readFileSync(join(folder, "consul-tls/management.token"), "utf8").trim()}`;
+
+    const start = async (host: number, command: string, cwd: string): Promise<RunningAgent> => {
       const address = `${network}.0.${host}`;
-      const own = command.replace("-bind 10.0.0.1", "").replaceAll("10.0.0.", `${network}.0.`);
-      // The agents share a host name, so each needs a node name.
-      const args = [...agentArguments(own), `-node=host-${host}`];
-      const cwd = temporaryFolder();
+      // The agents share a machine, so each needs its own address for the API.
+      const args = [...agentArguments(command), `-hcl=addresses { http = "${address}", dns = "${address}" }`];
       const agent = await RunningAgent.start({ address, args, cwd, env: { HOME: cwd }, ready: /Synced node info/ });
       test.after(() => agent.stop());
       return agent;
     };
-    const command = listing("-bootstrap-expect");
-    const [first] = await Promise.all([start(1, command), start(2, command), start(3, command)]);
-    await first.retryConsul(["kv", "put", "greeting", "hello"]);
-    const code = (await first.retryConsul(["invite"])).stdout.trim();
+    const command = listing("-config-dir").replace("/etc/consul.d", ".").replace("/var/lib/consul", "data");
+    const [first] = await Promise.all([1, 2, 3].map((host) => start(host, command, join(folder, `consul-tls/s${host}`))));
+    await first.retryConsul(["kv", "put", token, "greeting", "hello"]);
+    assert.match((await first.consul(["kv", "get", "greeting"])).stderr, /Permission denied/);
+
+    const code = (await first.retryConsul(["invite", token])).stdout.trim();
     // Beside other agents on one machine, it would choose another port.
-    const client = await start(4, `consul agent -join-code=${code} -http-port=8500`);
-    assert.equal((await client.retryConsul(["kv", "get", "greeting"])).stdout, "hello\n");
+    const client = await start(4, `consul agent -join-code=${code} -node=app -http-port=8500`, temporaryFolder());
+    assert.equal((await client.retryConsul(["kv", "get", token, "greeting"])).stdout, "hello\n");
     assert.equal(((await client.json("/v1/status/peers")) as unknown[]).length, 3);
   });
 
