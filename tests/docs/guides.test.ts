@@ -19,6 +19,7 @@ const guides = [
   "kv",
   "monitoring",
   "prepared-queries",
+  "python",
   "rendezvous",
   "secure-cluster",
   "services",
