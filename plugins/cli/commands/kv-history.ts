@@ -1,6 +1,5 @@
 /** `consul kv history`, `kv diff` and `kv restore`: the earlier versions of a key. */
 
-import { createTwoFilesPatch, FILE_HEADERS_ONLY } from "diff";
 import { concat, equalBytes, strictText, utf8 } from "../../../core/base/bytes.ts";
 import { isObject } from "../../../core/base/objects/json.ts";
 import type { ExactJson } from "../../../core/base/types/json.ts";
@@ -11,6 +10,7 @@ import { allSharedFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { switchFlag } from "../flags.ts";
 import { formatTable } from "../table.ts";
+import { unifiedDiff } from "../unified-diff.ts";
 
 const flags = {
   all: switchFlag("With -enable or -disable: all keys, instead of a prefix."),
@@ -135,20 +135,8 @@ version before TO. "consul kv history" lists the versions.`,
   },
 });
 
-/** The time for a diff grows with the square of the lines that differ. */
-const differingLinesMax = 5000;
-
 function difference(from: KvVersion, to: KvVersion): string {
-  const before = strictText(from.value);
-  const after = strictText(to.value);
-  const both = `${nameOf(from)} and ${nameOf(to)}`;
-  if (before === undefined || after === undefined || (before + after).includes("\0"))
-    return `The binary values of ${both} differ\n`;
-  // Most values have no line break at their end. That is worth a remark only if just one has it.
-  const ended = (text: string): string => (text === "" || before.endsWith("\n") || after.endsWith("\n") ? text : `${text}\n`);
-  const options = { context: 3, maxEditLength: differingLinesMax, headerOptions: FILE_HEADERS_ONLY };
-  const patch = createTwoFilesPatch(nameOf(from), nameOf(to), ended(before), ended(after), from.time, to.time, options);
-  return patch ?? `${both} differ in more than ${differingLinesMax} lines\n`;
+  return unifiedDiff({ ...from, name: nameOf(from) }, { ...to, name: nameOf(to) });
 }
 
 function nameOf({ key, modifyIndex, isDeletion }: KvVersion): string {
