@@ -1,18 +1,15 @@
 /** `consul kv import`: writes the pairs that `kv export` has printed into the store. */
 
-import { type ImportEntry, parseKvExport } from "../../shared/kv-export-file.ts";
+import { toBase64 } from "../../../core/base/bytes.ts";
+import { escapeUnprintable } from "../../../core/formats/go/text.ts";
+import { parseKvExport } from "../../shared/kv-export-file.ts";
+import type { KvOperation } from "../../shared/kv-transactions.ts";
 import { openApi } from "../api/api.ts";
-import { writePair } from "../api/kv.ts";
+import { type KeyWriteError, tryKeys, writeKeys } from "../api/kv-writer.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
+import { CommandError, defineCommand, printLine } from "../command.ts";
 import { parseTextArgument } from "../data-argument.ts";
 import { textFlag } from "../flags.ts";
-
-/** A check-and-set with this index passes through all of the agent's checks, but writes nothing. */
-const unreachableIndex = String(Number.MAX_SAFE_INTEGER);
-/** The default of `limits.kv_max_value_size`. */
-const usualValueBytesMax = 512 * 1024;
-const parentSegmentOrUnprintable = /(?:^|\/)\.\.(?:\/|$)|\p{C}|(?! )\p{Z}/u;
 
 export const command = defineCommand({
   usage: "consul kv import [options] DATA",
@@ -41,20 +38,21 @@ DATA is the JSON itself, @path for a file's content, or - for standard input.`,
       parse: (json) => parseKvExport(json, call.flags.prefix),
     });
 
-    const api = await openApi(call);
-    for (const { key, value } of entries.filter(mayBeRefused))
-      await orFail(`Nothing was imported: key ${key}`, writePair(api, key, value, { cas: unreachableIndex }));
+    const operations = entries.map(
+      ({ key, flags, value }): KvOperation => ({ Verb: "set", Key: key, Flags: flags, Value: toBase64(value) }),
+    );
+    const printKeys = (batch: readonly KvOperation[]): void =>
+      printLine(context, batch.map(({ Key }) => `Imported: ${escapeUnprintable(Key)}`).join("\n"));
 
-    for (const { key, flags, value } of entries) {
-      const query = flags === "0" ? {} : { flags };
-      await orFail(`Error! Failed writing data for key ${key}`, writePair(api, key, value, query));
-      printLine(context, `Imported: ${key}`);
-    }
+    const api = await openApi(call);
+    await tryKeys(api, operations).catch(failWith("Nothing was imported: key"));
+    await writeKeys(api, operations, printKeys).catch(failWith("Error! Failed writing data for key"));
     return 0;
   },
 });
 
-/** Only the agent knows whether its settings allow such an entry. */
-function mayBeRefused({ key, value }: ImportEntry): boolean {
-  return value.length > usualValueBytesMax || parentSegmentOrUnprintable.test(key);
+function failWith(failure: string): (error: KeyWriteError) => never {
+  return ({ key, message }) => {
+    throw new CommandError(`${failure} ${escapeUnprintable(key)}: ${message}`);
+  };
 }

@@ -1,9 +1,10 @@
 import { utf8 } from "../../../core/base/bytes.ts";
 import { finish } from "../../../core/scheduling/limits/steps.ts";
 import { parseKvExport } from "../../../plugins/shared/kv-export-file.ts";
+import { batchesOf, urlSafePrefix } from "../../../plugins/shared/kv-transactions.ts";
 import { formatExportJson } from "../../../plugins/ui/page/kv/store/export-file.ts";
-import { batchesOf, casOperation, neededWrites } from "../../../plugins/ui/page/kv/store/operations.ts";
-import { ancestorFolders, textOf, textToBase64, urlSafePrefix } from "../../../plugins/ui/page/kv/store/pairs.ts";
+import { casOperation, neededWrites } from "../../../plugins/ui/page/kv/store/operations.ts";
+import { ancestorFolders, textOf, textToBase64 } from "../../../plugins/ui/page/kv/store/pairs.ts";
 import { searchRows, treeRows } from "../../../plugins/ui/page/kv/worker/rows.ts";
 import { parseValues } from "../../../plugins/ui/page/kv/worker/values.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -1,5 +1,6 @@
+import { isUrlSafePath } from "../../../shared/kv-transactions.ts";
 import { href, type Query, route } from "../base/router.ts";
-import { isFolder, isUrlSafePath } from "./store/pairs.ts";
+import { isFolder } from "./store/pairs.ts";
 
 /** The address of a key or folder. A path that does not fit a URL travels as a parameter. */
 export function keyHref(path: string, query: Query = {}): string {

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { isUrlSafePath } from "../../../../shared/kv-transactions.ts";
 import { displayName } from "../../base/messages.ts";
 import { navigate } from "../../base/router.ts";
 import { Button, closeDialog, Dialog, notify, openDialog } from "../../parts/parts.ts";
@@ -7,7 +8,7 @@ import { keyHref } from "../address.ts";
 import { draftFrom, draftOf, keyDrafts, moveDrafts, setDraft } from "../drafts.ts";
 import { t as page } from "../messages.ts";
 import { casOperation, deleteOperation, neededWrites } from "../store/operations.ts";
-import { isFolder, isUrlSafePath, nameOf } from "../store/pairs.ts";
+import { isFolder, nameOf } from "../store/pairs.ts";
 import { readEntry, readExisting, readNames, readTree, useHasHiddenKeys } from "../store/store.ts";
 import { Progress, runOperations } from "./carry-out.tsx";
 import { Preview } from "./import.tsx";

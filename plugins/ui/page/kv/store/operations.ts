@@ -2,7 +2,6 @@
  * Plans writes. Each operation names the version that it expects, so the page never overwrites or
  * deletes a value that it has not read.
  */
-import { utf8 } from "../../../../../core/base/bytes.ts";
 import { type Entry, haveSameContent, type Pair } from "./pairs.ts";
 
 /** An operation of /v1/txn. The index 0 expects that the key does not exist. */
@@ -30,34 +29,4 @@ export function neededWrites(wanted: readonly Pair[], present: readonly Entry[])
   return wanted
     .map((after) => ({ before: byKey.get(after.Key), after }))
     .filter(({ before, after }) => before === undefined || !haveSameContent(before, after));
-}
-
-/** Consul 1.8 accepts 64 operations and 512 KB. The rest is room for the JSON around them. */
-export const batchOperationsMax = 64;
-const batchBytesMax = 500 * 1024;
-
-function sizeOf(operation: Operation): number {
-  return utf8(JSON.stringify(operation)).length;
-}
-
-/** Base64 makes a value of more than 375 KB too large for a transaction. */
-export function fitsTransaction(operation: Operation): boolean {
-  return sizeOf(operation) <= batchBytesMax;
-}
-
-/** Cuts operations into transactions, in their order. An operation that fits none stands alone. */
-export function* batchesOf(operations: readonly Operation[]): Generator<readonly Operation[]> {
-  let batch: Operation[] = [];
-  let bytes = 0;
-  for (const operation of operations) {
-    const size = sizeOf(operation);
-    if (batch.length === batchOperationsMax || (batch.length > 0 && bytes + size > batchBytesMax)) {
-      yield batch;
-      batch = [];
-      bytes = 0;
-    }
-    batch.push(operation);
-    bytes += size;
-  }
-  if (batch.length > 0) yield batch;
 }

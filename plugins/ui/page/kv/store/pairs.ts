@@ -66,16 +66,3 @@ export function nameOf(path: string): string {
 export function ancestorFolders(path: string): readonly string[] {
   return [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index + 1));
 }
-
-/**
- * The longest start of a path that a URL can carry. Browsers and servers resolve the segments "",
- * "." and "..", so a request for "a/../b" would reach the key "b". Consul refuses a URL with
- * invisible characters.
- */
-export function urlSafePrefix(path: string): string {
-  const part = path.slice(0, /(?<=^|\/)(\.{0,2}\/|\.{1,2}$)|(?! )[\p{C}\p{Z}]/u.exec(path)?.index);
-  // The cut itself may leave dots at the end.
-  return part === path ? path : urlSafePrefix(part);
-}
-
-export const isUrlSafePath = (path: string): boolean => urlSafePrefix(path) === path;

@@ -2,20 +2,28 @@
  * Reads and writes keys.
  *
  *   pairs.ts         keys with their values, and the names of keys
- *   operations.ts    plans writes, and cuts them into transactions
+ *   operations.ts    plans writes
  *   export-file.ts   the format of an export
  *   bounded.ts       the limit of what the page reads at once
  */
 import { signal } from "@preact/signals";
 import { parseWithExactFlags, stringifyWithExactFlags } from "../../../../../core/formats/http-api/kv-flags.ts";
+import {
+  batchesOf,
+  batchOperationsMax,
+  findRefusedWrite,
+  fitsTransaction,
+  isUrlSafePath,
+  urlSafePrefix,
+} from "../../../../shared/kv-transactions.ts";
 import { isOutcomeUnknown, request } from "../../base/api.ts";
 import { type LiveResult, useLive } from "../../base/live.ts";
 import { defineMessages } from "../../base/messages.ts";
 import { datacenter, type Query } from "../../base/router.ts";
 import { minute } from "../../base/time.ts";
 import { readBounded, readBytesMax, tooLargeError } from "./bounded.ts";
-import { batchesOf, batchOperationsMax, fitsTransaction, type Operation } from "./operations.ts";
-import { ancestorFolders, bytesOf, type Entry, isFolder, isUrlSafePath, type Pair, urlSafePrefix } from "./pairs.ts";
+import type { Operation } from "./operations.ts";
+import { ancestorFolders, bytesOf, type Entry, isFolder, type Pair } from "./pairs.ts";
 
 export interface Version extends Pair {
   readonly Version: number;
@@ -163,8 +171,8 @@ export async function transactInBatches(operations: readonly Operation[]): Promi
   // The user may turn to another datacenter meanwhile.
   const dc = datacenter.value;
   const batches = [...batchesOf(operations)];
-  const refusal = batches.length > 1 ? await findRefusal(operations, dc) : undefined;
-  if (refusal) return refusal;
+  const refusal = batches.length > 1 ? await findRefusedWrite(operations, (trial) => transact([trial], dc)) : undefined;
+  if (refusal) return { done: 0, uncertain: 0, refusedKey: refusal.key, error: refusal.error };
 
   let done = 0;
   for (const batch of batches) {
@@ -180,21 +188,4 @@ export async function transactInBatches(operations: readonly Operation[]): Promi
     done += batch.length;
   }
   return { done, uncertain: 0 };
-}
-
-/** A check-and-set with this index passes through all of the agent's checks, but writes nothing. */
-const unreachableIndex = Number.MAX_SAFE_INTEGER;
-
-/** Tries the large values and odd names, because only the agent knows whether it allows them. */
-async function findRefusal(operations: readonly Operation[], dc: string): Promise<BatchOutcome | undefined> {
-  for (const operation of operations) {
-    const isOrdinary = fitsTransaction(operation) && isUrlSafePath(operation.Key);
-    if (operation.Verb !== "cas" || isOrdinary) continue;
-    try {
-      await transact([{ ...operation, Index: unreachableIndex }], dc);
-    } catch (error) {
-      return { done: 0, uncertain: 0, refusedKey: operation.Key, error };
-    }
-  }
-  return undefined;
 }
