@@ -29,7 +29,7 @@ function rowsIn(folder: string, pattern: RegExp, files = /./): string[][] {
 
 /** Also fails if the document names something that we have. */
 function assertExplained(missing: readonly string[], form: RegExp): void {
-  const section = /## Left out\n[^#]*/.exec(readFileSync(join(root, "docs/reference/differences.md"), "utf8"))?.[0] ?? "";
+  const section = /## Left out\n.*?\n#/s.exec(readFileSync(join(root, "docs/reference/differences.md"), "utf8"))?.[0] ?? "";
   const names = section.split("\n").flatMap((row) => row.split("|")[1]?.match(/`[^`]+`/g) ?? []);
   const explained = names.map((name) => name.slice(1, -1)).filter((name) => form.test(name));
   assert.deepEqual([...new Set(missing)].sort(), explained.sort());

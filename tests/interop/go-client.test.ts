@@ -39,7 +39,7 @@ function runAlone(tests: string, name: string, agent: string): Promise<Finished>
   });
 }
 
-/** The tests that fail with our agent, and how (docs/reference/differences.md). */
+/** The tests that fail with our agent, and how (tests/interop/README.md). */
 const knownFailures: Readonly<Record<string, (output: string) => void>> = {
   TestAPI_ClientTLSOptions(output) {
     assert.deepEqual(output.match(/(?<=--- FAIL: \w+\/)\S+/g), ["client_without_cert,_validation"], output);

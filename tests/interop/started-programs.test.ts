@@ -1,7 +1,7 @@
 /**
  * One probe script runs under Proconsul and under Consul: as a check, as the handler of an agent's
  * watch and of `consul watch`, and as the job of `consul exec` and `consul lock`. It must see the
- * same, except for `intendedDifferences`, which docs/reference/differences.md explains.
+ * same, except for `intendedDifferences`, which tests/interop/README.md explains.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -44,7 +44,7 @@ it("`nohup consul watch` survives SIGHUP, except on Node, which resets ignored s
     kill -HUP $watch; ${consulPath} kv put a b >/dev/null
     until grep -q Value seen || ! kill -0 $watch; do sleep 0.1; done
     kill $watch; wait $watch; echo $?`);
-  // 129 means that SIGHUP has ended it. docs/reference/differences.md states this limit.
+  // 129 means that SIGHUP has ended it. tests/interop/README.md states this limit.
   assert.equal(printed, isOnNode ? "129\n" : "0\n");
 });
 

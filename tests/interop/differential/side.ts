@@ -31,7 +31,7 @@ const originOfSetting = /^\S+ is set at \S+:\d+:\d+\n/gm;
  */
 export const secondSync = /(?:(?:failed to sync remote state|Node info in sync)[\s\S]*){2}/;
 
-/** Only Proconsul has these tags and this row of its statistics (docs/reference/differences.md). */
+/** Only Proconsul has these tags and this row of its statistics (tests/interop/README.md). */
 const ownRelease =
   /(?:\n *)?"proconsul(?:_start|_warnings)?": ?"[^"]*",|proconsul(?:_start|_warnings)?=[^,]*,|\tproconsul(?: = .*)?\n/g;
 
@@ -137,7 +137,7 @@ export class Side {
         const env = { CONSUL_HTTP_ADDR: `127.0.0.1:${this.agent.ports.http}`, ...step.env };
         const words = act.words.map((word) => this.#fill(word));
         const { code, stdout, stderr } = await run(this.#consul, words, { stdin: step.stdin, env, cwd: this.#folder });
-        // Only Proconsul adds these lines (docs/reference/differences.md). The rest must be equal.
+        // Only Proconsul adds these lines (tests/interop/README.md). The rest must be equal.
         const errors = stderr.replace(noAgentAdvice, "").replace(originOfSetting, "");
         return writeCommand(step, code, stdout, errors).replaceAll(this.#folder, "<folder>");
       }
