@@ -95,7 +95,7 @@ export interface BasicClient {
    *
    * @returns The body of the response as `options.responseType` says, by default its parsed JSON.
    *   `undefined` stands for a missing key, and for an empty body instead of JSON.
-   * @throws {ConsulError} `"bad-request"` if the response is not JSON, and no other type is given.
+   * @throws {ConsulError} `"unavailable"` if the response is not JSON, and no other type is given.
    * @example
    * const leader = await consul.request<string>("/v1/status/leader");
    * const snapshot = await consul.request("/v1/snapshot", { responseType: "bytes" });

@@ -38,7 +38,7 @@ async function openProject(test: TestContext, recipe?: string) {
     writeFileSync(join(folder, file), code);
   }
   save("package.json", "{}");
-  for (const { file, code } of recipe ? listingsOf(`docs/recipes/${recipe}.md`) : []) save(file!, code);
+  for (const { file, code } of recipe ? listingsOf("docs/recipes/frameworks.md", recipe) : []) save(file!, code);
   const common = { CONSUL_HTTP_ADDR: address, PORT: port, NEXT_TELEMETRY_DISABLED: "1" };
   const start = (command: readonly string[], env?: object) => startService(test, command, folder, { ...common, ...env });
   return { folder, save, start, port, otherPort };
@@ -150,7 +150,7 @@ describe("the client under frameworks and development tools", () => {
     });
 
   it("the NestJS recipe restarts in watch mode, and runs its hooks after a drain without a failed POST", async (test) => {
-    const { save, start, otherPort } = await openProject(test, "nestjs");
+    const { save, start, otherPort } = await openProject(test, "NestJS");
     const compilerOptions = {
       module: "nodenext",
       target: "es2023",
@@ -177,7 +177,7 @@ describe("the client under frameworks and development tools", () => {
   });
 
   it("the Next.js recipe serves in development, and stops in production without a failed POST", async (test) => {
-    const { save, start, port, otherPort } = await openProject(test, "nextjs");
+    const { save, start, port, otherPort } = await openProject(test, "Next.js");
     save("package.json", '{ "type": "module" }');
     const build = start([tool("next"), "build"]);
     assert.equal((await build.closed)[0], 0, build.output());
@@ -194,7 +194,7 @@ describe("the client under frameworks and development tools", () => {
   });
 
   it("an instance that instrumentation.js registers is listed once after `next dev` was killed", async (test) => {
-    const { save, start, port } = await openProject(test, "nextjs");
+    const { save, start, port } = await openProject(test, "Next.js");
     save(
       "instrumentation.js",
       `export async function register() {

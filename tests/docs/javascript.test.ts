@@ -25,11 +25,11 @@ async function installPackage(): Promise<void> {
 }
 
 /** Opens a terminal in an empty folder of the project. */
-async function openPage(test: TestContext, page: string) {
+async function openPage(test: TestContext, page: string, heading?: string) {
   const folder = mkdtempSync(join(project, "page-"));
   const terminal = await openTerminal(test);
   await terminal.type(`cd "${folder}"; export NO_COLOR=1 npm_config_offline=true`);
-  const listings = [...listingsOf(`docs/${page}.md`)];
+  const listings = [...listingsOf(`docs/${page}.md`, heading)];
   const follow = async (count: number) => {
     assert.notEqual(count, 0, `${page} has no such listing left`);
     for (const listing of listings.splice(0, count)) await terminal.follow(listing);
@@ -68,7 +68,7 @@ describe("the recipes and JavaScript guides", { skip: missingTerminal(), concurr
   });
 
   it("the zero-downtime recipe replaces a service under load without a failed POST", async (test) => {
-    const page = await openPage(test, "recipes/zero-downtime-deploy");
+    const page = await openPage(test, "recipes/deploys", "Rolling deploy");
     await page.followThrough("kill $old");
     const callsAtExit = (await page.linesOf("calls.log")).length;
     const calls = await waitFor(
@@ -80,7 +80,7 @@ describe("the recipes and JavaScript guides", { skip: missingTerminal(), concurr
   });
 
   it("the canary recipe sends a tenth of the calls to the new version, rolls back, promotes and fails over", async (test) => {
-    const page = await openPage(test, "recipes/canary");
+    const page = await openPage(test, "recipes/deploys", "Canary and blue-green");
     await page.followThrough("split.mjs v1 v2 10\n");
     const counts = await page.outputOf("node count.mjs");
     // The mean is 50, and the standard deviation 6.7.
@@ -118,7 +118,7 @@ describe("the recipes and JavaScript guides", { skip: missingTerminal(), concurr
   });
 
   it("the node-consul recipe prints the same with npm's consul package and with proconsul/client", async (test) => {
-    await (await openPage(test, "recipes/from-node-consul")).followToEnd();
+    await (await openPage(test, "recipes/frameworks", "From node-consul")).followToEnd();
   });
 
   it("the fetch guide's ES module and CommonJS callers reach their service by name", async (test) => {

@@ -17,8 +17,17 @@ export interface Step {
   readonly output: string;
 }
 
-export function listingsOf(path: string): readonly Listing[] {
+/** The text of a page, or only of its section with this second-level heading. */
+export function textOf(path: string, heading?: string): string {
   const text = readFileSync(join(root, path), "utf8");
+  if (heading === undefined) return text;
+
+  const section = text.split(/^## /m).find((part) => part.startsWith(`${heading}\n`));
+  return section ?? assert.fail(`${path} has no section "${heading}"`);
+}
+
+export function listingsOf(path: string, heading?: string): readonly Listing[] {
+  const text = textOf(path, heading);
   const found = [...text.matchAll(/(.*?)^ *```(\w*)\n(.*?)^ *```$/gms)];
   assert.equal(found.length * 2, text.match(/```|~~~/g)?.length ?? 0, `${path} has a fence that is not understood`);
   return found.map(([, before = "", language = "", code = ""]) => ({
