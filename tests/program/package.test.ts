@@ -65,8 +65,8 @@ describe("the npm package", () => {
     const read = (file: string) => readFileSync(join(app, file), "utf8");
     before(() => cpSync(join(app, "node_modules/proconsul/examples/sqlite-storage"), app, { recursive: true }));
 
-    it("the storage guide shows the files of the SQLite example", () => {
-      const guide = new Page("docs/guides/storage.md");
+    it("the embedding guide shows the files of the SQLite example", () => {
+      const guide = new Page("docs/guides/embedding.md");
       for (const file of ["server.mjs", "sqlite.test.mjs"]) assert.equal(guide.take(file).trim(), read(file).trim());
     });
 

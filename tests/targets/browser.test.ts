@@ -46,7 +46,7 @@ describe("an agent in a browser", () => {
   it("the browser guide's listing stores a key that survives a reload", needsChromium, () =>
     inProfile(async (openTab) => {
       const page = await openTab();
-      const body = new Guide("docs/guides/browser.md").take("createAgent").replace("proconsul/web", "/web.mjs");
+      const body = new Guide("docs/guides/edge.md").take("proconsul/web").replace("proconsul/web", "/web.mjs");
       await page.route("**/guide.js", (route) => route.fulfill({ body, contentType: "text/javascript" }));
       await page.evaluate('import("/guide.js").then(() => {})');
       await page.reload();

@@ -1,4 +1,4 @@
-/** The example and each table row of docs/guides/bundlers.md, with the packed npm package. */
+/** The example and table rows under "Bundling" in docs/guides/embedding.md, with the package. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { copyFileSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { dirname, join, posix } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { assert, it } from "../support/harness.ts";
-import { Page } from "../support/listings.ts";
+import { Page, textOf } from "../support/listings.ts";
 import { libraryEntries, packClone } from "../support/packed.ts";
 import { root, run, runtimeProgram, temporaryFolder, toolModules } from "../support/program.ts";
 import { waitLimit } from "../support/wait-limit.ts";
@@ -43,7 +43,7 @@ const runtimes: Readonly<Record<string, Runtime>> = {
   },
 };
 
-const guide = readFileSync(join(root, "docs/guides/bundlers.md"), "utf8");
+const guide = textOf("docs/guides/embedding.md", "Bundling");
 const rows = [...guide.matchAll(/^\| (.*?) \| (.*?) \|/gm)].slice(1);
 assert.ok(rows.length > 0);
 
@@ -68,8 +68,8 @@ for (const [, bundler = "", name = ""] of rows) {
   });
 }
 
-it("the first example in docs/guides/bundlers.md bundles an agent with esbuild, and prints hello", async () => {
-  const page = new Page("docs/guides/bundlers.md");
+it("the example in docs/guides/embedding.md bundles an agent with esbuild, and prints hello", async () => {
+  const page = new Page("docs/guides/embedding.md");
   const project = createProject();
   writeFileSync(join(project, "app.mjs"), page.take("async function main"));
   // Otherwise npx would download esbuild.

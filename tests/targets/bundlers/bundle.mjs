@@ -1,4 +1,4 @@
-// Bundles app.mjs in the current directory, with the settings of docs/guides/bundlers.md.
+// Bundles app.mjs in the current directory, with the settings of docs/guides/embedding.md.
 // Warnings go to standard error.
 // usage: node bundle.mjs TOOLS BUNDLER server|edge OUTPUT
 import { createRequire } from "node:module";
