@@ -24,7 +24,12 @@ export async function lookUp(
     received = Buffer.concat([received, chunk]);
     if (received.length >= 2 && received.length >= 2 + received.readUInt16BE(0)) break;
   }
-  const { rcode, answers = [] } = dnsPacket.streamDecode(received) as dnsPacket.Packet & { readonly rcode: string };
+  return recordsOf(dnsPacket.streamDecode(received));
+}
+
+/** The result of {@link lookUp} for this response. */
+export function recordsOf(response: dnsPacket.Packet): readonly string[] | string {
+  const { rcode, answers = [] } = response as dnsPacket.Packet & { readonly rcode: string };
   if (rcode !== "NOERROR") return rcode;
   return answers.map((answer) => {
     if (answer.type !== "SRV") return "data" in answer ? String(answer.data) : "";

@@ -34,8 +34,7 @@ export async function* acl(options: BenchOptions): AsyncGenerator<Figure> {
 
   const http = (send: Requests["send"]) => async (agent: RunningAgent, seconds: number) =>
     (await load({ port: agent.ports.http, send, seconds, ...(agent === guarded && { token }) })).requests;
-  const dns = async ({ ports }: RunningAgent, seconds: number) =>
-    (await dnsLoad(ports.dns, "few.service.consul A", seconds)).count;
+  const dns = ({ ports }: RunningAgent, seconds: number) => dnsLoad(ports.dns, "few.service.consul A", seconds);
   for (const [name, run, factor = 1] of [
     ["KV get", http("/v1/kv/bench")],
     ["health of 3 instances", http("/v1/health/service/few?passing")],

@@ -49,10 +49,8 @@ export class Figures {
   table(subjects: readonly string[], ...peers: readonly string[]): string {
     const ours = subjects.filter((subject) => !peers.includes(subject));
     const pairs = peers.flatMap((peer) => ours.map((subject) => ({ subject, peer })));
-    const lines = [
-      ["", ...subjects, ...pairs.map(({ subject, peer }) => `${subject} : ${peer}`)],
-      ["---", ...subjects.map(() => "---:"), ...pairs.map(() => "---:")],
-    ];
+    const header = ["", ...subjects, ...pairs.map(({ subject, peer }) => `${subject} : ${peer}`)];
+    const lines: string[][] = [];
     for (const title of this.#rows.keys()) {
       const middle = (subject: string): number | undefined => this.shown(title, subject);
       const ratios = pairs.map(({ subject, peer }) => {
@@ -61,15 +59,21 @@ export class Figures {
       });
       lines.push([title, ...subjects.map((subject) => readable(middle(subject))), ...ratios]);
     }
-    return lines.map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+    return markdownTable(header, lines);
   }
 }
 
+/** All columns but the first are aligned to the right. */
+export function markdownTable(header: readonly string[], lines: readonly (readonly string[])[]): string {
+  const alignments = header.map((_, column) => (column === 0 ? "---" : "---:"));
+  return [header, alignments, ...lines].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+}
+
 /** Shown if a measurement failed or was not made, and for a ratio that would divide by zero. */
-const missing = "–";
+export const missing = "–";
 
 /** Rounds to three significant digits, but never rounds whole numbers above 100. */
-function readable(value: number | undefined): string {
+export function readable(value: number | undefined): string {
   if (value === undefined) return missing;
   return value >= 100 ? Math.round(value).toLocaleString("en") : String(Number(value.toPrecision(3)));
 }

@@ -1,6 +1,7 @@
 /** The conditions that are the same for all subjects of a comparison. */
 import { join } from "node:path";
 import { RunningAgent, request, temporaryFolder } from "../../support/program.ts";
+import type { Size } from "./features/data.ts";
 
 export interface BenchOptions {
   /** The command that starts an agent. */
@@ -15,18 +16,24 @@ export interface BenchOptions {
   readonly scale: number;
   /** How fast the agents of the large fleet join. */
   readonly joinsPerSecond: number;
-  /** Decides the catalog and the requests of the production workload. */
+  /** Decides the catalog and the requests of `production`, and the data of `features`. */
   readonly seed: number;
   /** The duration of the production workload before its second measurement. 0 for none. */
   readonly warmUpSeconds: number;
+  /** The amount of data in the family `features`. */
+  readonly size: Size;
+  /** A regular expression that selects rows of the families `features` and `interfaces`. */
+  readonly rows: string;
+  /** Multiplies the duration of those rows. */
+  readonly effort: number;
 }
 
 /**
  * Settings in addition to those that make the agent a server. By default, Consul accepts only 200
- * connections from one client.
+ * connections from one client. The log level stays "info", because Consul 1.21 does not report its
+ * start at a higher level.
  */
 export const settings = `
-  log_level = "warn"
   disable_update_check = true
   limits { http_max_conns_per_client = 5000 }`;
 

@@ -2,13 +2,14 @@
  * Compares Proconsul on each runtime with the real Consul. All are measured in turn on the same
  * machine, because only such figures can be compared.
  *
- *   round 1: kv-write: node, bun, Consul   kv-read: node, bun, Consul   …   round 2: …   ──► medians, ratios, a table
+ *   round 1: write: node, bun, Consul   watch: node, bun, Consul   …   round 2: …   ──► medians, ratios, a table
  *              └─ measure.ts, a process of its own: it starts the servers, loads them, and leaves nothing behind
  *
  * Run by scripts/bench. The table goes to standard output, progress and failures go to standard
  * error.
  */
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
+import { randomInt } from "node:crypto";
 import { on, once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
@@ -16,7 +17,10 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { messageOf } from "../../../core/base/errors/errors.ts";
 import { findEtcd, findPeer } from "../../support/peer.ts";
-import { root } from "../../support/system.ts";
+import { findProgram, root } from "../../support/system.ts";
+import { type Size, sizes } from "./features/data.ts";
+import type { RowResult } from "./features/harness.ts";
+import { FeatureReport } from "./features/report.ts";
 import { type Figure, Figures } from "./figures.ts";
 import type { BenchOptions } from "./options.ts";
 import { plot } from "./plot.ts";
@@ -29,21 +33,14 @@ const production = [...scaled, "production-connect"] as const;
 const large = ["large-fleet", "large-fleet-subscriptions", "scale"] as const;
 /** These families also measure etcd, and so have a table of their own. */
 const withEtcd: readonly FamilyName[] = ["etcd", "failover"];
+/** These families send one request at a time, and need no load generator. */
+const sequential = ["features", "interfaces"] as const;
 const families = [
+  ...sequential,
   ...production,
   "write",
-  "kv-write",
-  "kv-read",
   "limit",
-  "catalog",
-  "health",
-  "agent",
-  "dns",
-  "client",
-  "fetch",
   "watch",
-  "startup",
-  "memory",
   "churn",
   "changes",
   "follow",
@@ -69,6 +66,7 @@ const loadsMax = 40;
 /** The production workload has a fixed amount of work instead, which is large at scale 1. */
 const productionSecondsMax = 2400;
 const peerName = "Consul";
+const countMax = 9999;
 
 interface Subject {
   readonly name: string;
@@ -98,14 +96,14 @@ function end(measurement: ChildProcess): void {
 }
 
 /**
- * Yields before and after the warm-up of a family that has one, and the measurement then waits for
- * the next call. Returns the reason if the measurement failed.
+ * Yields whenever the measurement waits for its turn: around the warm-up of `production`, and
+ * before each row of `features`. Returns the reason if the measurement failed.
  */
 async function* measure(
   family: FamilyName,
   subject: Subject,
   options: Omit<BenchOptions, "command">,
-  take: (figure: Figure) => void,
+  take: (result: Figure | RowResult) => void,
 ): AsyncGenerator<void, string | undefined> {
   const program = join(dirname(fileURLToPath(import.meta.url)), "measure.mjs");
   const child = spawn(process.execPath, [program, family, JSON.stringify({ ...options, command: subject.command })], {
@@ -132,7 +130,7 @@ async function* measure(
   child.stderr?.on("data", (chunk) => (said += chunk));
   const closed = new Promise<number | null>((resolve) => child.once("close", resolve));
   for await (const [message] of on(child, "message", { close: ["close"] })) {
-    if (message !== "waiting") take(message as Figure);
+    if (message !== "waiting") take(message);
     else {
       // Another subject's time must not count against this one.
       clearTimeout(timer);
@@ -164,6 +162,9 @@ function options() {
       seconds: text,
       scale: text,
       seed: text,
+      sizes: text,
+      rows: text,
+      effort: text,
       plot: text,
       consul: text,
       "join-rate": text,
@@ -184,32 +185,47 @@ function chosen<Name extends string>(option: string, all: readonly Name[], names
 }
 
 function count(option: string, value: string): number {
-  return /^[1-9]\d{0,3}$/.test(value) ? Number(value) : refuse(`--${option}: '${value}' is not a number from 1 to 9999`);
+  return /^[1-9]\d{0,3}$/.test(value) ? Number(value) : refuse(`--${option}: '${value}' is not a number from 1 to ${countMax}`);
 }
 
-function scaleOf(value: string): number {
-  const scale = Number(value);
-  return scale >= 0.01 && scale <= 10 ? scale : refuse(`--scale: '${value}' is not a number from 0.01 to 10`);
+function factor(option: string, value: string): number {
+  const number = Number(value);
+  return number >= 0.01 && number <= 10 ? number : refuse(`--${option}: '${value}' is not a number from 0.01 to 10`);
+}
+
+function pattern(option: string, source: string): string {
+  try {
+    return new RegExp(source).source;
+  } catch (error) {
+    return refuse(`--${option}: ${messageOf(error)}`);
+  }
 }
 
 const given = options();
 const rounds = count("rounds", given.rounds ?? "3");
 const seconds = count("seconds", given.seconds ?? "5");
-const seed = count("seed", given.seed ?? "1");
+const givenSeed = given.seed === undefined ? undefined : count("seed", given.seed);
+const measuredSizes = chosen("sizes", sizes, given.sizes);
+const rows = pattern("rows", given.rows ?? "");
+const effort = factor("effort", given.effort ?? "1");
 const joinsPerSecond = count("join-rate", given["join-rate"] ?? "40");
 const warmUpSeconds = given["warm-up"] === "0" ? 0 : count("warm-up", given["warm-up"] ?? "600");
 const scales = given.scale
   ?.split(",")
-  .map(scaleOf)
+  .map((scale) => factor("scale", scale))
   .toSorted((left, right) => left - right);
 const productionScales = scales ?? [0.2, 1];
 const only = given.only?.split(",").flatMap((name) => (name === "production" ? production : [name]));
 const isLarge = (family: FamilyName): boolean => large.some((name) => name === family);
-const measured = chosen("only", families, only?.join(",")).filter((family) => !isLarge(family) || only !== undefined);
-if (given.plot !== undefined && !measured.includes("production-cluster")) refuse("--plot needs the family production-cluster");
-const subjects = chosen("runtimes", [...runtimes, ...executables], given.runtimes ?? runtimes.join(",")).map(buildSubject);
+const wanted = chosen("only", families, only?.join(",")).filter((family) => !isLarge(family) || only !== undefined);
 const original = consulSubject(given.consul);
-subjects.push(original);
+const measured = original.isCurrent ? wanted : withoutFeatures(wanted);
+if (given.plot !== undefined && !measured.includes("production-cluster")) refuse("--plot needs the family production-cluster");
+const missingGenerator = ["wrk", "dnsperf"].find((program) => findProgram(program) === undefined);
+if (missingGenerator !== undefined && !measured.every((family) => sequential.some((name) => name === family)))
+  refuse(`${missingGenerator} is missing (Debian: apt-get install ${missingGenerator})`);
+const ourNames = chosen("runtimes", [...runtimes, ...executables], given.runtimes ?? runtimes.join(","));
+const subjects = [...ourNames.map(buildSubject), original];
 const hasEtcd = (family: FamilyName): boolean => withEtcd.includes(family);
 const etcd = measured.some(hasEtcd) ? etcdSubject() : undefined;
 
@@ -224,7 +240,7 @@ function buildSubject(name: string): Subject {
   return { name, command: path.trim(), environment: { CONSUL_RUNTIME: "" } };
 }
 
-function consulSubject(path: string | undefined): Subject {
+function consulSubject(path: string | undefined): Subject & { readonly isCurrent: boolean } {
   const peer = path === undefined ? findPeer("consul") : { path };
   if ("missing" in peer) refuse(peer.missing);
   const command = resolve(peer.path);
@@ -232,8 +248,18 @@ function consulSubject(path: string | undefined): Subject {
   const [version, major, minor] =
     /^Consul v?(\d+)\.(\d+).*/.exec(stdout ?? "") ?? refuse(`--consul: ${command} is not Consul. ${error?.message ?? ""}`);
   console.error(`comparing with ${version}`);
-  const hasGrpcTls = Number(major) > 1 || Number(minor) >= 14;
-  return { name: peerName, command, environment: { CONSUL_RUNTIME: "", ...(hasGrpcTls && { TEST_GRPC_TLS_PORT: "1" }) } };
+  const isAtLeast = (minorMin: number): boolean => Number(major) > 1 || Number(minor) >= minorMin;
+  const hasGrpcTls = isAtLeast(14);
+  const environment = { CONSUL_RUNTIME: "", ...(hasGrpcTls && { TEST_GRPC_TLS_PORT: "1" }) };
+  return { name: peerName, command, environment, isCurrent: isAtLeast(21) };
+}
+
+/** The rows of `features` use settings and endpoints that old releases of Consul lack. */
+function withoutFeatures(named: readonly FamilyName[]): readonly FamilyName[] {
+  const reason = "the family features needs Consul 1.21 or later. Name its executable with --consul";
+  if (only?.includes("features")) refuse(reason);
+  if (only === undefined) console.error(`SKIPPED: ${reason}`);
+  return named.filter((family) => family !== "features");
 }
 
 function etcdSubject(): Subject {
@@ -250,52 +276,89 @@ function subjectsOf(family: FamilyName): readonly Subject[] {
 interface Measurement {
   readonly family: FamilyName;
   readonly scale: number;
+  readonly size: Size;
+  readonly seed: number;
   /** Begins the names of the figures. */
   readonly prefix: string;
 }
 
-function measurementsOf(family: FamilyName): Measurement[] {
+function measurementsOf(family: FamilyName, round: number): Measurement[] {
+  const plain: Measurement = { family, scale: 1, size: "small", seed: givenSeed ?? 1, prefix: "" };
+  if (family === "features") {
+    const seed = givenSeed === undefined ? randomInt(1, countMax) : givenSeed + round - 1;
+    return measuredSizes.map((size) => ({ ...plain, size, seed, prefix: `${size}, seed ${seed}, ` }));
+  }
+
   const isScaleOneByDefault = isLarge(family) || family === "fleet";
-  if (!isScaleOneByDefault && !scaled.some((name) => name === family)) return [{ family, scale: 1, prefix: "" }];
+  if (!isScaleOneByDefault && !scaled.some((name) => name === family)) return [plain];
   return (isScaleOneByDefault ? (scales ?? [1]) : productionScales).map((scale) => ({
-    family,
+    ...plain,
     scale,
     prefix: `scale ${scale}, `,
   }));
 }
 
+const names = subjects.map(({ name }) => name);
 const figures = new Figures();
 const figuresBesideEtcd = new Figures();
+const featureReport = new FeatureReport(names, peerName);
 let failures = 0;
 
-async function* measureAndReport(round: number, { family, scale, prefix }: Measurement, subject: Subject): AsyncGenerator<void> {
+async function* measureAndReport(round: number, measurement: Measurement, subject: Subject): AsyncGenerator<void> {
+  const { family, prefix, ...amounts } = measurement;
   if (interrupted || (family === "scale" && subject.name === peerName)) return;
-  console.error(`round ${round} of ${rounds}: ${family}, ${prefix}${subject.name}`);
+  const title = `${family}, ${prefix}${subject.name}`;
+  console.error(`round ${round} of ${rounds}: ${title}`);
+
+  const fail = (reason: string): void => {
+    failures++;
+    console.error(`FAILED ${title}: ${reason}`);
+  };
+  const takeRow = (row: RowResult): void => {
+    featureReport.add({ subject: subject.name, size: amounts.size, round }, row);
+    if ("error" in row.outcome) fail(`${row.name} (${row.phase}): ${row.outcome.error}`);
+  };
   const table = hasEtcd(family) ? figuresBesideEtcd : figures;
-  const take = (figure: Figure): void => table.add(subject.name, { ...figure, name: prefix + figure.name });
-  const conditions = { isEtcd: subject === etcd, consul: original.command, seconds, scale, seed, warmUpSeconds, joinsPerSecond };
-  const failure = yield* measure(family, subject, conditions, take);
-  if (failure === undefined || interrupted) return;
-  failures++;
-  console.error(`FAILED ${family}, ${prefix}${subject.name}: ${failure}`);
+  const take = (result: Figure | RowResult): void => {
+    if ("outcome" in result) takeRow(result);
+    else table.add(subject.name, { ...result, name: prefix + result.name });
+  };
+
+  const common = { consul: original.command, seconds, warmUpSeconds, joinsPerSecond, rows, effort };
+  const failure = yield* measure(family, subject, { ...common, ...amounts, isEtcd: subject === etcd }, take);
+  if (failure !== undefined && !interrupted) fail(failure);
+}
+
+/** Gives each one turn after the other. The order reverses each time, which cancels a drift. */
+async function runInLockstep(measurements: readonly AsyncGenerator<void>[]): Promise<void> {
+  let unfinished = measurements;
+  while (unfinished.length > 0) {
+    const waiting: AsyncGenerator<void>[] = [];
+    for (const one of unfinished) if (!(await one.next()).done) waiting.push(one);
+    unfinished = waiting.toReversed();
+  }
+}
+
+async function runOneByOne(measurements: readonly AsyncGenerator<void>[]): Promise<void> {
+  if (given["warm-up-together"]) {
+    for (const one of measurements) await one.next();
+    await Promise.all(measurements.map((one) => one.next()));
+  }
+  for (const one of measurements) while (!(await one.next()).done);
 }
 
 for (let round = 1; round <= rounds; round++) {
-  for (const measurement of measured.flatMap(measurementsOf)) {
+  for (const measurement of measured.flatMap((family) => measurementsOf(family, round))) {
     // Each round begins with another subject, so that none always has idle clusters beside it.
     const compared = subjectsOf(measurement.family);
     const first = (round - 1) % compared.length;
     const order = [...compared.slice(first), ...compared.slice(0, first)];
     const all = order.map((subject) => measureAndReport(round, measurement, subject));
-    if (given["warm-up-together"]) {
-      for (const one of all) await one.next();
-      await Promise.all(all.map((one) => one.next()));
-    }
-    for (const one of all) while (!(await one.next()).done);
+    await (measurement.family === "features" ? runInLockstep(all) : runOneByOne(all));
   }
 }
-const names = subjects.map(({ name }) => name);
-if (!measured.every(hasEtcd)) console.log(figures.table(names, peerName));
+if (measured.includes("features")) console.log(`${featureReport.format()}\n`);
+if (measured.some((family) => family !== "features" && !hasEtcd(family))) console.log(figures.table(names, peerName));
 if (etcd !== undefined) console.log(`\n${figuresBesideEtcd.table([...names, etcd.name], peerName, etcd.name)}`);
 if (given.plot !== undefined) {
   const pointsOf = (name: string) =>
