@@ -108,7 +108,8 @@ describe("the README", { skip: needsDig.skip || missingProgram("curl", "curl") }
       return agent;
     };
     const command = listing("-config-dir").replace("/etc/consul.d", ".").replace("/var/lib/consul", "data");
-    const [first] = await Promise.all([1, 2, 3].map((host) => start(host, command, join(folder, `consul-tls/s${host}`))));
+    const startServer = (host: number) => start(host, command, join(folder, `consul-tls/s${host}`));
+    const [first] = await Promise.all([startServer(1), startServer(2), startServer(3)]);
     await first.retryConsul(["kv", "put", token, "greeting", "hello"]);
     assert.match((await first.consul(["kv", "get", "greeting"])).stderr, /Permission denied/);
 
