@@ -75,6 +75,7 @@ import { createLocalPersistence, type LocalPersistence } from "./local/persisted
 import { Reboot } from "./local/reboot.ts";
 import { Registrations } from "./local/registrations.ts";
 import { discoveryStats } from "./members/discovery.ts";
+import { encryptProblems } from "./members/keyring-files.ts";
 import { ConfiguredJoins } from "./members/retry-join.ts";
 import { AgentMetrics, metricsSettings } from "./metrics.ts";
 import type { NetworkComponents } from "./network.ts";
@@ -762,7 +763,7 @@ export class Agent implements AgentApi {
   /** Raises the warnings that follow from the current state, and then reports the whole list. */
   #updateWarnings(): void {
     this.#role.updateWarnings();
-    this.#joinWarnings.set(this.#joins.problems());
+    this.#joinWarnings.set([...this.#joins.problems(), ...encryptProblems(this.#config, this.#role.gossipKeys())]);
     this.#pauses.tick();
     this.#plugins.raiseWarnings();
     this.#warningReporter.report(this.warnings.list());

@@ -80,6 +80,8 @@ export interface Role {
   emitMetrics(): void;
   /** Raises and clears the warnings about gossip and the servers. Called once a second. */
   updateWarnings(): void;
+  /** The keyring of the LAN pool in base64, the primary key first. Empty without encryption. */
+  gossipKeys(): readonly string[];
   /** The groups of `consul info` that only this role has. */
   stats(): Readonly<Record<string, StringMap>>;
 }

@@ -102,19 +102,27 @@ export async function issueAgentCertificate(
   authority: CertificateWithKey,
   fields: AgentCertificateFields,
 ): Promise<CertificateWithKey> {
+  const { publicKey, privateKey } = await certificates.createKeys();
+  return { cert: await signAgentKey(certificates, authority, publicKey, fields), key: privateKey };
+}
+
+/** Makes a certificate for `ROLE.DATACENTER.DOMAIN`, and for a key that exists. */
+export function signAgentKey(
+  certificates: Certificates,
+  authority: CertificateWithKey,
+  publicKey: string,
+  fields: AgentCertificateFields,
+): Promise<string> {
   const { role, notBefore, notAfter, dnsNames = [], ipAddresses = [] } = fields;
   const commonName = `${role}.${fields.datacenter}.${fields.domain}`;
   const names =
     role === "cli"
       ? { dnsNames: [commonName, "localhost"] }
-      : { dnsNames: [...dnsNames, commonName, "localhost"], ipAddresses: [...ipAddresses, "127.0.0.1"] };
-  const { publicKey, privateKey } = await certificates.createKeys();
-  const cert = await certificates.issue(authority, publicKey, {
-    ...names,
-    commonName,
-    notBefore,
-    notAfter,
-    usages: usages[role],
-  });
-  return { cert, key: privateKey };
+      : { dnsNames: withDefaults(dnsNames, [commonName, "localhost"]), ipAddresses: withDefaults(ipAddresses, ["127.0.0.1"]) };
+  return certificates.issue(authority, publicKey, { ...names, commonName, notBefore, notAfter, usages: usages[role] });
+}
+
+/** The names of a certificate that is renewed include the defaults already. */
+function withDefaults(names: readonly string[], defaults: readonly string[]): readonly string[] {
+  return [...new Set([...names, ...defaults])];
 }

@@ -220,6 +220,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["tls cert", "Certificates", "group"],
   ["tls cert create", "Create a certificate", () => load(import("./commands/tls-cert-create.ts"))],
   ["tls init", "Create all files for a cluster with TLS and ACLs", () => load(import("./commands/tls-init.ts"))],
+  ["tls renew", "Renew the certificates of tls init, or add a server", () => load(import("./commands/tls-renew.ts"))],
   ["top", "Show the busiest callers of an agent", () => load(import("./commands/top.ts"))],
   ["troubleshoot", "Diagnose connection problems", "group"],
   ["troubleshoot ports", "Show which ports of an agent are open", () => load(import("./commands/troubleshoot-ports.ts"))],

@@ -1,6 +1,8 @@
 /** Decides how a command writes a secret to a path that the user has named. */
+import { toHex, utf8 } from "../../core/base/bytes.ts";
 import type { Files } from "../../core/ports/files.ts";
 import { CommandError } from "./command.ts";
+import type { CliContext } from "./context.ts";
 
 /** The system's own links, such as /dev/stdout. All users can write to the two exceptions. */
 const systemLink = /^\/(?:dev\/(?!shm\/|mqueue\/)|proc\/self\/fd\/)/;
@@ -15,4 +17,19 @@ export async function isPipeOrDevice(host: Pick<Files, "isLink" | "stat">, path:
   if (found?.isForeignPipe)
     throw new CommandError(`${path} is a pipe of another user, who would read the secret. Choose another path.`);
   return found?.kind === "other";
+}
+
+/** Writes a new file and renames it, so that no reader sees a part, and `mode` always applies. */
+export async function replaceFile(
+  { host, crypto }: CliContext,
+  { path, content, mode }: { readonly path: string; readonly content: string; readonly mode: number },
+): Promise<void> {
+  const unfinished = `${path}.${toHex(crypto.randomBytes(8))}`;
+  try {
+    await host.createFile(unfinished, utf8(content), mode);
+    await host.renameFile(unfinished, path);
+  } catch (error) {
+    await host.removeFile(unfinished).catch(() => {});
+    throw error;
+  }
 }

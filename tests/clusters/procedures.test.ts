@@ -8,7 +8,7 @@ import { after, before } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
 import { lookUp } from "../support/dns.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { Page, stepsOf } from "../support/listings.ts";
+import { Page } from "../support/listings.ts";
 import { claimPortRange } from "../support/port-range.ts";
 import { consulPath, missingProgram, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
@@ -296,17 +296,20 @@ describe("the procedures for a running cluster", { skip: missingProgram("jq", "j
   });
 
   it("the guide's commands rotate the gossip key of a running cluster without an outage", async () => {
-    const steps = stepsOf(new Page("docs/guides/secure-cluster.md").listing("keyring -install"));
-    const commands = steps.map(({ command }) => command.replace("consul-tls/s1/", ""));
-    await s1.type(commands.join("\n"));
+    const key = await s1.type(new Page("docs/guides/rotation.md").take("keyring -rotate"));
     await assertNoOutage();
+    assert.deepEqual(JSON.parse(readFileSync(join(s3.folder, "data/serf/remote.keyring"), "utf8")), [key]);
 
-    const [key, ...others] = JSON.parse(readFileSync(join(s3.folder, "data/serf/remote.keyring"), "utf8"));
-    assert.deepEqual(others, []);
-    for (const machine of machines) machine.save("gossip.hcl", guide.take("round 3").replace("KEY", key));
+    const findings = () => s1.type("consul doctor || true");
+    await waitFor(findings, (text) => /At c1, s2, s3: The setting `encrypt` is not/.test(text));
+    for (const machine of machines) {
+      machine.save("gossip.hcl", guide.take("round 3").replace("KEY", key));
+      await machine.reload();
+    }
+    await waitFor(findings, (text) => !/encrypt-outdated|restart-required/.test(text));
   });
 
-  it("the three steps of docs/guides/tls.md replace the CA of a running cluster without an outage", async () => {
+  it("the three steps of docs/guides/rotation.md replace the CA of a running cluster without an outage", async () => {
     const { ca, install } = await createCertificates();
     const steps = [
       (machine: Machine) => appendFileSync(join(machine.configDir, "ca.pem"), ca),

@@ -178,6 +178,10 @@ export class Client implements Role {
     this.#members.emitMetrics();
   }
 
+  gossipKeys(): readonly string[] {
+    return this.#members.gossipKeys();
+  }
+
   updateWarnings(): void {
     this.#gossipWarnings.update();
     this.#serverWarnings.update();

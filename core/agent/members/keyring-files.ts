@@ -16,6 +16,8 @@
 
 import { type Bytes, equalBytes, fileText, fromBase64, utf8 } from "../../base/bytes.ts";
 import { AgentError, messageOf } from "../../base/errors/errors.ts";
+import { encryptOutdated } from "../../base/warnings/configuration.ts";
+import type { Problem } from "../../base/warnings/group.ts";
 import { parseJsonFile } from "../../formats/go/json.ts";
 import type { FileStore, Logger } from "../../ports/mod.ts";
 import { Keyring, keysMax } from "../../protocols/swim/keyring.ts";
@@ -72,6 +74,20 @@ export async function openKeyrings(options: KeyringFilesOptions): Promise<Keyrin
 export async function seedKeyringFiles(files: FileStore, keys: readonly string[], isServer: boolean): Promise<void> {
   for (const name of isServer ? [fileNames.lan, fileNames.wan] : [fileNames.lan])
     if ((await files.get(name)) === undefined) await files.put(name, utf8(JSON.stringify(keys, null, 2)));
+}
+
+/**
+ * Compares `encrypt` with the keys of the LAN pool, the primary one first. The key of a join code
+ * is exempt, because it is kept only in the data directory, together with the keyring.
+ */
+export function encryptProblems(
+  config: Pick<AgentConfig, "encrypt" | "usesJoinCode">,
+  keys: readonly string[],
+): readonly Problem[] {
+  const [primary] = keys;
+  if (primary === undefined || config.encrypt === "" || config.usesJoinCode) return [];
+  if (equalBytes(decoded(primary), decoded(config.encrypt))) return [];
+  return [{ type: encryptOutdated, cause: "The keyring has another primary key" }];
 }
 
 /** Returns the options for `createPool`. */

@@ -306,6 +306,10 @@ class Server implements Role {
     this.#components.members.emitMetrics();
   }
 
+  gossipKeys(): readonly string[] {
+    return this.#components.members.gossipKeys();
+  }
+
   updateWarnings(): void {
     const { gossipWarnings, peerWarnings, datacenters, members } = this.#components;
     gossipWarnings.update();

@@ -22,6 +22,14 @@ export const restartRequired: WarningType = {
   delay: 0,
 };
 
+export const encryptOutdated: WarningType = {
+  code: "encrypt-outdated",
+  severity: "warning",
+  summary: "The setting `encrypt` is not the gossip key in use, so a new or restored agent with this configuration cannot join.",
+  remedy:
+    "Set `encrypt` to the key that `consul keyring -list-primary` shows on a server, also in your backups, and run consul reload.",
+};
+
 export const registrationNotLoaded: WarningType = {
   code: "registration-not-loaded",
   severity: "warning",

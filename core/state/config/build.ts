@@ -371,6 +371,7 @@ function gossip(values: Values) {
     gossipLan: pool("gossip_lan"),
     gossipWan: pool("gossip_wan"),
     encrypt: values.text("encrypt"),
+    usesJoinCode: values.text("join_code") !== "",
     encryptVerifyIncoming: values.flag("encrypt_verify_incoming"),
     encryptVerifyOutgoing: values.flag("encrypt_verify_outgoing"),
     disableKeyringFile: values.flag("disable_keyring_file"),

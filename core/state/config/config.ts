@@ -268,6 +268,8 @@ export interface AgentConfig {
    * file. "" means no encryption. It is a secret: never show or log it.
    */
   readonly encrypt: string;
+  /** True if `join_code` is set. The code itself is a secret that the agent does not need. */
+  readonly usesJoinCode: boolean;
   /**
    * Whether gossip in plain text is refused, and whether none is sent. Both are false while an
    * operator enables encryption one member at a time.

@@ -85,6 +85,7 @@ const irregularKeys: ReadonlyMap<string, string> = new Map([
   ["serfLanBind", "serf_lan"],
   ["serfWanBind", "serf_wan"],
   ["telemetry.dogstatsdAddress", "telemetry.dogstatsd_addr"],
+  ["usesJoinCode", "join_code"],
 ]);
 
 /** The key or block that people write for a field of {@link ReloadPlan.ignored}. */
@@ -111,12 +112,17 @@ export function planReload(running: AgentConfig, next: AgentConfig): ReloadPlan 
     } else if ((groups as readonly string[]).includes(field)) {
       taken[field] = planGroup(field, running[field] as Group, next[field] as Group, applied, ignored);
     } else if (!deepEqual(running[field], next[field])) {
-      const applies = reloadableFields.has(field);
+      const applies = field === "encrypt" ? hasKeyringFile(running) && hasKeyringFile(next) : reloadableFields.has(field);
       (applies ? applied : ignored).push(field);
       if (applies) taken[field] = next[field];
     }
   }
   return { config: taken as unknown as AgentConfig, applied: applied.sort(), ignored: ignored.sort() };
+}
+
+/** The file takes precedence over `encrypt`, so a restart would not change the agent's keys. */
+function hasKeyringFile({ encrypt, dataDir, disableKeyringFile }: AgentConfig): boolean {
+  return encrypt !== "" && dataDir !== undefined && !disableKeyringFile;
 }
 
 type Group = Readonly<Record<string, unknown>>;

@@ -12,8 +12,11 @@ import { clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, printError, printLine } from "../command.ts";
 import { commandHelp } from "../command-help.ts";
 import { switchFlag, textFlag } from "../flags.ts";
+import { keyringMethods, keyringPath, rotateGossipKey } from "../keyring-rotation.ts";
 
 const flags = {
+  rotate: switchFlag("Replace the key of all members with a new one, and print it. Needs keyring:write and node:read."),
+  force: switchFlag("With -rotate: continue although members have failed or left. They cannot return with their old key."),
   install: textFlag("Install a key on all members. They can then decrypt messages with it.", "key"),
   use: textFlag("Encrypt with this key from now on. It must have been installed on all members before.", "key"),
   remove: textFlag("Remove a key from all members. The primary key, which encrypts messages, cannot be removed.", "key"),
@@ -31,7 +34,6 @@ const flags = {
 } as const;
 
 const relayFactorMax = 5;
-const path = "/v1/operator/keyring";
 
 export const command = defineCommand({
   usage: "consul keyring [options]",
@@ -39,14 +41,13 @@ export const command = defineCommand({
 Manages the gossip encryption keys, if encryption is enabled. A change reaches every member of the LAN and WAN pools of all
 datacenters, so run the command once, against any server. Client agents reject changes.
 
-To rotate a key without an interruption: install the new one, use it, remove the old one. Repeat a step until it succeeds,
-because -list also counts a member that could not store a key. A member that joins meanwhile may miss the key, so check -list
-before -use. Then put the new key into "encrypt" and into your backup.
+-rotate installs a new key, uses it, and removes the old ones, while the cluster keeps working. It stops if a member is not
+running. You can interrupt it, and run it again. Afterwards, put the new key into "encrypt" and into your backup.
 
 The exit code is 1 if a member returned an error or did not respond.`,
   examples: [
     { purpose: "See which keys there are, and that all members have them", line: "consul keyring -list" },
-    { purpose: "Install a key from consul keygen", line: "consul keyring -install=KEY" },
+    { purpose: "Replace the key", line: "consul keyring -rotate" },
   ],
   flags,
   run,
@@ -58,6 +59,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
   const { context, flags: given } = call;
   const actions = actionsOf(given);
   const [action] = actions;
+  if (given.force && !given.rotate) throw new CommandError("-force needs -rotate");
   if (action === undefined) {
     context.host.stderr(commandHelp(command));
     return 1;
@@ -74,6 +76,12 @@ async function run(call: Call<typeof flags>): Promise<number> {
     ...(given["local-only"] && { "local-only": "true" }),
   };
   const api = await openApi(call);
+  if (action.kind === "rotate") {
+    printLine(context, await rotateGossipKey(context, api, { query, force: given.force }));
+    printError(context, 'All members use this new key. Set "encrypt" to it in your configuration files and backups.');
+    return 0;
+  }
+
   printLine(context, `==> ${announcements[action.kind]}...`);
   try {
     for (const line of await act(api, action, query)) printLine(context, line);
@@ -91,23 +99,28 @@ const announcements = {
   list: "Gathering installed encryption keys",
   "list-primary": "Gathering installed primary encryption keys",
 } as const;
-const methods = { install: "POST", use: "PUT", remove: "DELETE" } as const;
 
-function actionsOf(given: Call<typeof flags>["flags"]): readonly Action[] {
+function actionsOf(given: Call<typeof flags>["flags"]): readonly (Action | { readonly kind: "rotate" })[] {
   const changes = (["install", "use", "remove"] as const).flatMap((kind): Action[] =>
     given[kind] === "" ? [] : [{ kind, key: given[kind] }],
   );
   const lists = (["list", "list-primary"] as const).flatMap((kind): Action[] => (given[kind] ? [{ kind }] : []));
-  return [...changes, ...lists];
+  const rotations = given.rotate ? [{ kind: "rotate" } as const] : [];
+  return [...changes, ...lists, ...rotations];
 }
 
 /** Carries out the action and returns the lines to print. */
 async function act(api: Api, action: Action, query: QueryParameters): Promise<readonly string[]> {
   if (!("key" in action)) {
-    const pools = recordListOf(await api.getJson(path, query));
+    const pools = recordListOf(await api.getJson(keyringPath, query));
     return pools.flatMap((pool) => poolLines(pool, action.kind === "list" ? "Keys" : "PrimaryKeys"));
   }
-  await api.request({ method: methods[action.kind], path, query, body: utf8(JSON.stringify({ Key: action.key })) });
+  await api.request({
+    method: keyringMethods[action.kind],
+    path: keyringPath,
+    query,
+    body: utf8(JSON.stringify({ Key: action.key })),
+  });
   return [];
 }
 

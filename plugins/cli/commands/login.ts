@@ -1,5 +1,5 @@
 /** `consul login`: exchanges the credentials of another system for a token. */
-import { fileText, toHex, utf8 } from "../../../core/base/bytes.ts";
+import { fileText, utf8 } from "../../../core/base/bytes.ts";
 import { sendAclRequest } from "../acl/records.ts";
 import { requireFlags } from "../acl/verbs.ts";
 import { Api } from "../api/api.ts";
@@ -9,7 +9,7 @@ import { clientSettings } from "../client-settings.ts";
 import { CommandError, defineCommand, orFail } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { textFlag } from "../flags.ts";
-import { isPipeOrDevice } from "../output-path.ts";
+import { isPipeOrDevice, replaceFile } from "../output-path.ts";
 
 export const command = defineCommand({
   usage: "consul login [options]",
@@ -46,15 +46,7 @@ rules of the auth method decide the token's permissions. "consul logout" deletes
 
 const ownerOnly = 0o600;
 
-/** Writes a new file and renames it, because a file that exists would keep its permissions. */
-async function writeSecret({ host, crypto }: CliContext, path: string, secret: string): Promise<void> {
-  if (await isPipeOrDevice(host, path)) return host.writeFile(path, utf8(secret));
-  const unfinished = `${path}.${toHex(crypto.randomBytes(8))}`;
-  try {
-    await host.createFile(unfinished, utf8(secret), ownerOnly);
-    await host.renameFile(unfinished, path);
-  } catch (error) {
-    await host.removeFile(unfinished).catch(() => {});
-    throw error;
-  }
+async function writeSecret(context: CliContext, path: string, secret: string): Promise<void> {
+  if (await isPipeOrDevice(context.host, path)) return context.host.writeFile(path, utf8(secret));
+  return replaceFile(context, { path, content: secret, mode: ownerOnly });
 }

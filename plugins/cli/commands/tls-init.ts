@@ -52,7 +52,7 @@ ADDRESS is the IP address or host name at which the other agents reach a server.
   run,
 });
 
-interface Server {
+export interface Server {
   readonly name: string | undefined;
   readonly address: string;
   readonly isIp: boolean;
@@ -189,8 +189,8 @@ able to read them. Then start each server:
 
     consul agent -config-dir ${home} -data-dir /var/lib/consul
 ${home.startsWith("/") ? withPackage(home) : ""}${isOpen ? withoutAcls : withAcls}
-Keep ${out}/${domain}-agent-ca-key.pem away from the agents. You need it to renew the
-certificates within ${days} days.`;
+Keep ${out}/${domain}-agent-ca-key.pem away from the agents. You need it for
+"consul tls renew", which you must run within ${days} days.`;
 }
 
 /** `home` must be absolute, or `chown` would give away whatever folder the reader is in. */
@@ -203,7 +203,7 @@ With the package for servers, use these commands instead:
 `;
 }
 
-function parseServers(args: readonly string[]): readonly Server[] {
+export function parseServers(args: readonly string[]): readonly Server[] {
   const folders = new Set(["client", "cli", tokenFile, recoveryTokenFile]);
   const addresses = new Set<string>();
   return args.map((word) => {
@@ -222,7 +222,7 @@ function parseServers(args: readonly string[]): readonly Server[] {
   });
 }
 
-function hclOf(settings: Settings): string {
+export function hclOf(settings: Settings): string {
   return Object.entries(settings)
     .map(([key, value]) => (value === undefined ? "" : `${key} = ${JSON.stringify(value)}\n`))
     .join("");

@@ -154,7 +154,7 @@ Joining and leaving:
 
 Gossip:
   encrypt: The key that encrypts gossip, in base64, as `consul keygen` prints it. It is used only while
-    the data directory has no keyring file.
+    the data directory has no keyring file. After a rotation, update it and run `consul reload`.
   encrypt_verify_incoming: Rejects unencrypted gossip if a key is set. Set it to false while you
     introduce encryption to a running cluster.
   encrypt_verify_outgoing: Sends only encrypted gossip if there is a key. Set it to false while you

@@ -67,12 +67,12 @@ export const translations: Readonly<Record<string, WarningTranslation>> = {
     remedy: "请修复原因中的错误。代理会持续重试。",
   },
   "certificate-expired": {
-    source: "986f4bb1",
+    source: "3cb0e2a6",
     summary: "代理的证书或 CA 已过期，与其他代理之间新建的 TLS 连接都会失败。",
     remedy: `请用新证书替换该文件，在此之前不要重启任何服务器。如果日期不对，请校准本机时钟。如需更换 CA，请参照 ${procedures.replaceCa}`,
   },
   "certificate-expiring": {
-    source: "2d086e55",
+    source: "23ebde4a",
     summary: "此代理的某个证书即将过期。",
     remedy: `请用同一 CA 签发的新证书替换该文件，无需重启。如需更换 CA，请参照 ${procedures.replaceCa}`,
   },
@@ -140,6 +140,12 @@ export const translations: Readonly<Record<string, WarningTranslation>> = {
     source: "97ddccb0",
     summary: "副本无法跟随源集群，其数据已过时。",
     remedy: "请确认源集群可达且有领导者，并且 follow 配置块中的令牌有效。",
+  },
+  "encrypt-outdated": {
+    source: "ac4b42b5",
+    summary: "配置项 `encrypt` 不是当前使用的 gossip 密钥，因此使用此配置的新代理或恢复的代理无法加入集群。",
+    remedy:
+      "请将 `encrypt`（包括备份中的）改为在服务器上运行 `consul keyring -list-primary` 所显示的密钥，然后运行 consul reload。",
   },
   "gossip-key-mismatch": {
     source: "f2c70fa9",
@@ -421,7 +427,7 @@ export const translations: Readonly<Record<string, WarningTranslation>> = {
     remedy: "请将 advertise_addr_wan 设为所有服务器可达的地址，并在防火墙中开放 TCP 和 UDP 端口 8302。",
   },
   "wan-join-failing": {
-    source: "902bae39",
+    source: "5f0c2464",
     summary: "此服务器无法加入其他数据中心的服务器。",
     remedy: `请检查 retry_join_wan，确认所有数据中心使用相同的 gossip 密钥，且相互之间开放了 TCP 和 UDP 端口 8302。如需更换某个数据中心的密钥，请参照 ${procedures.rotateGossipKey}`,
   },

@@ -820,6 +820,7 @@ const devConfig: Omit<AgentConfig, "services" | "checks" | "warnings" | "section
   gossipLan: { gossipNodes: 3, gossipInterval: 100, probeInterval: 100, probeTimeout: 100, suspicionMult: 3, retransmitMult: 4 },
   gossipWan: { gossipNodes: 3, gossipInterval: 100, probeInterval: 100, probeTimeout: 100, suspicionMult: 3, retransmitMult: 4 },
   encrypt: "",
+  usesJoinCode: false,
   encryptVerifyIncoming: true,
   encryptVerifyOutgoing: true,
   disableKeyringFile: true,

@@ -69,6 +69,17 @@ describe("planReload", () => {
     assert.deepEqual(plan.config, { ...running, limits: { ...running.limits, httpMaxConnsPerClient: 5 } });
   });
 
+  it("planReload applies a new `encrypt` only if a keyring file takes precedence over it", async () => {
+    const first = 'encrypt = "tbLJg26ZJyJ9pK3qhc9jig=="';
+    const second = 'encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="';
+    const withDataDir = (fragment: string) => read(`data_dir = "/d" disable_keyring_file = false\n${fragment}`);
+    const ignored = async (running: string, next: string) =>
+      planReload(await withDataDir(running), await withDataDir(next)).ignored;
+    assert.deepEqual(await ignored(first, second), []);
+    assert.deepEqual(await ignored("", second), ["encrypt"]);
+    assert.deepEqual(await ignored(`${first} disable_keyring_file = true`, `${second} disable_keyring_file = true`), ["encrypt"]);
+  });
+
   it("keyOfField maps non-reloadable fields to known config keys", async () => {
     const running = await read("");
     const unlike = (value: unknown) => Object.fromEntries(Object.keys(value ?? {}).map((name) => [name, Symbol()]));

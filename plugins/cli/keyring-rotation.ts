@@ -1,0 +1,124 @@
+/**
+ * `consul keyring -rotate`: replaces the gossip key of all pools with a new one.
+ *
+ *   install the new key ──► use it ──► remove the keys that were there at the start
+ *
+ * After each step, every member holds every key with which some member encrypts, so the command can
+ * stop anywhere. It keeps no state: a repetition rotates to yet another key, and removes what the
+ * earlier run has left. It never promotes a key that it finds, because that may be a leaked one.
+ */
+
+import { utf8 } from "../../core/base/bytes.ts";
+import { messageOf } from "../../core/base/errors/errors.ts";
+import type { QueryParameters } from "../../core/formats/go/url.ts";
+import { memberStatus } from "../ui/extension.ts";
+import { type Api, parseJsonBody } from "./api/api.ts";
+import { type Fields, fieldsOf, fieldText, recordListOf } from "./api/fields.ts";
+import { CommandError, orFail, printError } from "./command.ts";
+import { newGossipKey } from "./commands/keygen.ts";
+import type { CliContext } from "./context.ts";
+import { formatNames } from "./doctor/report.ts";
+
+export const keyringPath = "/v1/operator/keyring";
+export const keyringMethods = { install: "POST", use: "PUT", remove: "DELETE" } as const;
+
+export interface RotationOptions {
+  readonly query: QueryParameters;
+  /** Rotates even if that cuts off the members that are not running. */
+  readonly force: boolean;
+}
+
+/** Returns the new key. Prints its progress to standard error. */
+export async function rotateGossipKey(context: CliContext, api: Api, { query, force }: RotationOptions): Promise<string> {
+  const pools = recordListOf(await orFail("Error listing the keys", api.getJson(keyringPath, query)));
+  const oldKeys = keysOf(pools, "Keys");
+  const [oldPrimary] = keysOf(pools, "PrimaryKeys");
+  const newKey = newGossipKey(context);
+
+  function change(operation: keyof typeof keyringMethods, key: string): Promise<unknown> {
+    return api.request({ method: keyringMethods[operation], path: keyringPath, query, body: utf8(JSON.stringify({ Key: key })) });
+  }
+
+  /** A key change reaches only the running members, and does not fail because of the others. */
+  async function beginStep(announcement: string): Promise<void> {
+    const absent = force ? [] : await orFail("Error listing the members", findAbsentMembers(api, pools));
+    if (absent.length > 0) throw absentMembersError(absent);
+    printError(context, `==> ${announcement}...`);
+  }
+
+  try {
+    await beginStep("Installing a new key");
+    await change("install", newKey);
+
+    await beginStep("Encrypting with the new key");
+    await change("use", newKey).catch(async (error: unknown) => {
+      // A member that has joined just now has only the old key, and would not hear the others.
+      if (oldPrimary !== undefined) await change("use", oldPrimary).catch(() => {});
+      throw error;
+    });
+
+    await beginStep("Removing the old keys");
+    for (const key of oldKeys) await change("remove", key);
+  } catch (error) {
+    if (error instanceof CommandError) throw error;
+    throw new CommandError(`Error rotating the key: ${messageOf(error)}\nThe rotation is not complete. Run the command again.`);
+  }
+
+  return newKey;
+}
+
+function keysOf(pools: readonly Fields[], field: "Keys" | "PrimaryKeys"): readonly string[] {
+  return [...new Set(pools.flatMap((pool) => Object.keys(fieldsOf(pool[field]))))];
+}
+
+/** Names the members that would miss a key change. */
+async function findAbsentMembers(api: Api, pools: readonly Fields[]): Promise<readonly string[]> {
+  const hasWanPool = pools.some((pool) => pool["WAN"] === true);
+  const lan = await readAll(api, "/v1/agent/members", {});
+  const wan = hasWanPool ? await readAll(api, "/v1/agent/members", { wan: "1" }) : [];
+  const datacenter = fieldText(lan[0]?.["Tags"], "dc");
+  const aliveInWan = new Set(wan.filter(isAlive).map(nameOf));
+  const absent: string[] = [];
+
+  for (const member of lan) {
+    const name = nameOf(member);
+    const belongsInWan = hasWanPool && Number(fieldText(member["Tags"], "wan_join_port")) > 0;
+    if (!isAlive(member)) absent.push(name);
+    else if (belongsInWan && !aliveInWan.has(`${name}.${datacenter}`)) absent.push(`${name} (in the WAN pool, port 8302)`);
+  }
+
+  const remoteServers = wan.filter((member) => fieldText(member["Tags"], "dc") !== datacenter);
+  absent.push(...remoteServers.filter((member) => !isAlive(member)).map(nameOf));
+
+  // Only its catalog tells about the clients of another datacenter.
+  const others = new Set(pools.map((pool) => fieldText(pool, "Datacenter")));
+  others.delete(datacenter);
+  for (const dc of others) {
+    const failed = await readAll(api, "/v1/health/state/critical", { dc, filter: 'CheckID == "serfHealth"' });
+    absent.push(...failed.map((check) => `${fieldText(check, "Node")}.${dc}`));
+  }
+
+  return absent;
+}
+
+async function readAll(api: Api, path: string, query: QueryParameters): Promise<readonly Fields[]> {
+  const response = await api.request({ method: "GET", path, query });
+  if (response.headers["x-consul-results-filtered-by-acls"] === "true")
+    throw new CommandError("The token cannot see whether all members are running. Give it node:read for all nodes.");
+  return recordListOf(parseJsonBody(response));
+}
+
+function isAlive(member: Fields): boolean {
+  return Number(member["Status"]) === memberStatus.alive;
+}
+
+function nameOf(member: Fields): string {
+  return fieldText(member, "Name");
+}
+
+function absentMembersError(names: readonly string[]): CommandError {
+  return new CommandError(
+    `These members have failed or left, and could not return after the rotation: ${formatNames(names)}\n` +
+      "The rotation is not complete. Start them, and run the command again. If they are gone for good, add -force.",
+  );
+}
