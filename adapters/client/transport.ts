@@ -15,6 +15,8 @@ export interface Transport {
   report(error: unknown): void;
   /** Has the shutdown call `end`. Returns a function that cancels that. */
   trackWatch?(end: () => void): () => void;
+  /** A watch that has had an answer retries after a denial, because a new token may follow. */
+  readonly renewsToken?: boolean;
   /** Sends one request to one agent. */
   sendTo<Body>(address: string, path: string, options: ApiRequest): Promise<ApiResponse<Body>>;
   /** Tries each agent at most once, beginning with the one that is in use. */
@@ -104,13 +106,15 @@ export async function retryUntilAborted<Result>(
   transport: Transport,
   signal: AbortSignal,
   attempt: () => Promise<Result>,
+  retriesDenials?: boolean,
 ): Promise<Result> {
   for (let failures = 0; ; failures++) {
     signal.throwIfAborted();
     try {
       return await attempt();
     } catch (error) {
-      if (!isTemporary(error)) throw error;
+      const mayPassLater = retriesDenials && (error as ConsulError).code === "permission-denied";
+      if (!mayPassLater && !isTemporary(error)) throw error;
       transport.report(error);
       await backOff(failures, signal);
     }

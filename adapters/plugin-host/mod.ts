@@ -12,8 +12,9 @@ export { definePlugin, type LocalNode, type Plugin, type PluginContext, type Plu
 // Configuration.
 
 export type { Duration } from "../../core/base/argument-rules.ts";
+export type { SchemaIssue, SchemaResult, StandardSchema } from "../../core/base/standard-schema.ts";
 export { parseDuration } from "./duration.ts";
-export type { Schema, SchemaIssue, SchemaResult, StandardSchema } from "./support/schema.ts";
+export type { Schema } from "./support/schema.ts";
 
 // The client.
 

@@ -19,7 +19,7 @@ async function installPackage(): Promise<void> {
   const { code, stderr } = await run("sh", ["-ec", commands], { cwd: root, env: { npm_config_offline: "true" } });
   assert.equal(code, 0, stderr);
   // Some pages have the reader install these from the registry.
-  for (const name of ["consul", "croner", "express"]) {
+  for (const name of ["consul", "croner", "express", "zod"]) {
     symlinkSync(join(root, "node_modules", name), join(project, "node_modules", name));
   }
 }

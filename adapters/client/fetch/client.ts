@@ -19,6 +19,7 @@ import type { Transport, TransportOptions } from "../transport.ts";
 import type { RegistrationOptions } from "../types.ts";
 import { Discovery } from "./discovery.ts";
 import { pickEndpoint, watchEndpoint } from "./endpoints.ts";
+import { liveConfig } from "./live-config.ts";
 import type { PickContext } from "./picker.ts";
 import { fetchService } from "./request.ts";
 import { createFetchSender, type Sender } from "./sending.ts";
@@ -117,6 +118,7 @@ export function assembleClient<OwnSender extends Sender>(
     fetch: Object.assign(fetchByName, { preconnect: (): void => {} }),
     pickEndpoint: (service, options) => pickEndpoint(context, service, options),
     watchEndpoint: (service, options) => watchEndpoint({ ...context, transport: tracked, watches }, service, options),
+    liveConfig: (key, schema, options) => liveConfig({ kv: basicClient.kv, report: transport.report }, key, schema, options),
     register(first: HttpServer | RegistrationOptions, second?: ServerRegistrationOptions) {
       if (second || looksLikeServer(first)) return registerHttpServer(transport, lifecycle, first as HttpServer, second);
       return basicClient.register(first as RegistrationOptions);

@@ -37,6 +37,7 @@ export function watchEndpoint(context: WatchContext, service: string, options?: 
   let current: PickResult | undefined;
   let failure: { readonly endpoint: Endpoint; readonly at: number; readonly count: number } | undefined;
   let lastError: string | undefined;
+  let hasYielded = false;
 
   function onReport(picked: PickResult, outcome: Outcome): void {
     if (picked !== current || outcome !== "connect-failure") return;
@@ -46,7 +47,9 @@ export function watchEndpoint(context: WatchContext, service: string, options?: 
   }
 
   function onError(error: unknown): undefined {
-    if (!(error instanceof ConsulError) || isRejection(error) || error.code === "closed") throw error;
+    if (!(error instanceof ConsulError) || error.code === "closed") throw error;
+    const awaitsToken = hasYielded && transport.renewsToken && error.code === "permission-denied";
+    if (isRejection(error) && !awaitsToken) throw error;
     if (error.code !== lastError) transport.report(error);
     lastError = error.code;
   }
@@ -63,6 +66,7 @@ export function watchEndpoint(context: WatchContext, service: string, options?: 
       if (picked && shouldReconnect) {
         current = picked;
         lastError = undefined;
+        hasYielded = true;
         yield serviceEndpointOf(picked, onReport);
       }
 

@@ -1,11 +1,14 @@
 /** The types that `proconsul/client` adds to those of the basic client. */
 import type { Agent } from "node:https";
 import type { Duration } from "../../../core/base/argument-rules.ts";
+import type { StandardSchema } from "../../../core/base/standard-schema.ts";
 import type { BasicClient, BasicClientOptions, Registration, RegistrationOptions, Watch } from "../types.ts";
 import type { Outcome } from "./balancer.ts";
+import type { LiveConfig, LiveConfigOptions } from "./live-config.ts";
 
+export type { SchemaIssue, SchemaResult } from "../../../core/base/standard-schema.ts";
 export type { AttemptEvent, EjectionEvent } from "./events.ts";
-export type { Outcome };
+export type { LiveConfig, LiveConfigOptions, Outcome, StandardSchema };
 
 /** The options of `createClient`. */
 export interface ClientOptions extends BasicClientOptions {
@@ -174,6 +177,27 @@ export interface Client extends BasicClient {
    * for await (const { host } of consul.watchEndpoint("redis")) console.log(host);
    */
   watchEndpoint(service: string, options?: EndpointOptions): Watch<ServiceEndpoint>;
+
+  /**
+   * Returns a value that follows a key, and that keeps its last valid state. It waits for an agent.
+   *
+   * The schema gets the key's value as JSON, or as text if it is not JSON, or `undefined` if the key
+   * is missing. If `key` ends with "/", the schema gets an object with the keys below it. If the
+   * first value is invalid, `onError` is called, and the schema's value for a missing key applies.
+   *
+   * @throws {ConsulError} `"bad-request"` if the schema accepts neither the first value nor a
+   *   missing one, and `"permission-denied"` if the token may not read it.
+   * @example
+   * import { z } from "zod";
+   *
+   * const limits = await consul.liveConfig("shop/limits/", z.object({ items: z.int().default(20) }));
+   * console.log(limits.value.items);
+   */
+  liveConfig<Config>(
+    key: string,
+    schema: StandardSchema<Config>,
+    options?: LiveConfigOptions<Config>,
+  ): Promise<LiveConfig<Config>>;
 
   /** Registers an instance without a server, as {@link BasicClient.register} describes. */
   register(options: RegistrationOptions): Promise<Registration>;

@@ -1,0 +1,163 @@
+/** `liveConfig`: a value that follows a key or a prefix, and that a schema checks. */
+import { callback, nonEmpty, type Rules, rule } from "../../../core/base/argument-rules.ts";
+import { messageOf } from "../../../core/base/errors/message.ts";
+import { isStandardSchema, type StandardSchema, validate } from "../../../core/base/standard-schema.ts";
+import { parseArgument, parseOptions } from "../arguments.ts";
+import type { Entry } from "../entry.ts";
+import { ConsulError } from "../errors.ts";
+import type { Kv } from "../kv.ts";
+import { type ReadOptions, readRules } from "../options.ts";
+import type { Watch } from "../watch.ts";
+
+/** The options of `liveConfig`. */
+export interface LiveConfigOptions<Config> extends ReadOptions {
+  /** Called after `value` has changed, but not for the first value. */
+  readonly onChange?: (value: Config) => void;
+  /**
+   * Called when the stored value is invalid, and when an error has ended the updates. Default: the
+   * client's `onError`.
+   */
+  readonly onError?: (error: ConsulError) => void;
+}
+
+/** A value that follows the key-value store, as returned by `liveConfig`. */
+export interface LiveConfig<Config> {
+  /** The last valid value. Reading it sends no request. */
+  readonly value: Config;
+  /** Stops the updates, as closing the client does. `value` stays readable. */
+  close(): void;
+  /** Calls `close`, for `using`. */
+  [Symbol.dispose](): void;
+}
+
+interface LiveConfigContext {
+  readonly kv: Kv;
+  readonly report: (error: unknown) => void;
+}
+
+/** What the watch of a key or of a prefix yields. */
+type Stored = Entry | undefined | readonly Entry[];
+
+const optionRules: Rules<LiveConfigOptions<never>> = { ...readRules, onChange: callback, onError: callback };
+const schemaRule = rule("a Standard Schema, such as one of Zod, Valibot or ArkType", isStandardSchema);
+
+export async function liveConfig<Config>(
+  { kv, report }: LiveConfigContext,
+  key: string,
+  schema: StandardSchema<Config>,
+  given?: LiveConfigOptions<Config>,
+): Promise<LiveConfig<Config>> {
+  parseArgument(nonEmpty, key, "key");
+  parseArgument(schemaRule, schema, "schema");
+  const { onChange, onError = report, ...options } = parseOptions<LiveConfigOptions<Config>>(optionRules, given);
+  const isPrefix = key.endsWith("/");
+  const updates: Watch<Stored> = isPrefix ? kv.watchList(key, options) : kv.watch(key, options);
+  let isClosed = false;
+  let value: Config;
+
+  async function check(stored: Stored): Promise<Config> {
+    try {
+      return await validate(schema, inputOf(key, stored), isPrefix ? key.slice(0, -1) : key);
+    } catch (cause) {
+      const subject = stored === undefined ? "Missing configuration" : "Invalid configuration";
+      throw new ConsulError("bad-request", `${subject} at ${messageOf(cause)}`, { cause });
+    }
+  }
+
+  /** A typo in a stored value must not keep a process from restarting, if it has defaults. */
+  async function checkFirst(stored: Stored): Promise<Config> {
+    try {
+      return await check(stored);
+    } catch (error) {
+      const defaults = await check(isPrefix ? [] : undefined).catch(() => Promise.reject(error));
+      notify(onError, error as ConsulError);
+      return defaults;
+    }
+  }
+
+  /** An error of a callback must not end the updates. */
+  function notify<Argument>(listener: ((argument: Argument) => void) | undefined, argument: Argument): void {
+    if (!isClosed) Promise.try(() => listener?.(argument)).catch(report);
+  }
+
+  async function follow(first: Stored): Promise<void> {
+    let lastContent = contentOf(first);
+    for await (const stored of updates) {
+      // A write of the same value changes only the index.
+      const content = contentOf(stored);
+      if (content === lastContent) continue;
+      lastContent = content;
+
+      try {
+        const next = await check(stored);
+        if (isClosed) return;
+        value = next;
+        notify(onChange, value);
+      } catch (error) {
+        notify(onError, error as ConsulError);
+      }
+    }
+  }
+
+  function onEnd(cause: ConsulError): void {
+    notify(onError, new ConsulError(cause.code, `"${key}" is no longer updated: ${cause.message}`, { cause }));
+  }
+
+  function close(): void {
+    isClosed = true;
+    void updates.return();
+  }
+
+  const first = await updates.next();
+  if (first.done) throw options.signal?.reason ?? new ConsulError("closed", "The client is closed");
+  try {
+    value = await checkFirst(first.value);
+  } catch (error) {
+    close();
+    throw error;
+  }
+
+  follow(first.value).catch(onEnd);
+  return {
+    get value() {
+      return value;
+    },
+    close,
+    [Symbol.dispose]: close,
+  };
+}
+
+function contentOf(stored: Stored): string {
+  return JSON.stringify([stored ?? []].flat().map(({ key, text }) => [key, text]));
+}
+
+/** What the schema gets. */
+function inputOf(key: string, stored: Stored): unknown {
+  if (stored === undefined) return undefined;
+  return "text" in stored ? decode(stored) : objectOf(key, stored);
+}
+
+/** The reverse of `kv.put`, which stores text as it is, and everything else as JSON. */
+function decode({ text }: Entry): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+/** Turns each folder below `prefix` into an object. */
+function objectOf(prefix: string, entries: readonly Entry[]): Record<string, unknown> {
+  // The web UI stores a folder as an empty key with the folder's name.
+  const children = entries.filter(({ key }) => key !== prefix);
+  const groups = Map.groupBy(children, ({ key }) => key.slice(prefix.length).split("/", 1)[0]!);
+  const fields = Array.from(groups, ([name, group]) => [name, fieldOf(prefix + name, group)]);
+  return Object.fromEntries(fields);
+}
+
+function fieldOf(path: string, entries: readonly Entry[]): unknown {
+  const own = entries.find(({ key }) => key === path);
+  if (own === undefined) return objectOf(`${path}/`, entries);
+  if (entries.length > 1) throw new Error(`${path}: this is both a key and a folder. Delete one of them`);
+  return decode(own);
+}

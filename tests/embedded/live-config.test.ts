@@ -1,0 +1,141 @@
+/** `liveConfig`, and watches whose token is replaced. */
+import { EventEmitter, on } from "node:events";
+import * as v from "valibot";
+import { z } from "zod";
+import { type Client, type ConsulError, createClient } from "../../adapters/client/mesh/mesh.ts";
+import { aclConfig, hcl, managementSecret, tokenWith } from "../support/acl.ts";
+import { type AgentHandle, createAgent } from "../support/embedded.ts";
+import { assert, describe, it } from "../support/harness.ts";
+
+/** A callback, and a function that waits for the argument of its next call. */
+function calls<Argument>() {
+  const emitter = new EventEmitter();
+  const received = on(emitter, "call");
+  return {
+    listener: (argument: Argument): void => void emitter.emit("call", argument),
+    next: async (): Promise<Argument> => (await received.next()).value[0],
+  };
+}
+
+async function revoke(agent: AgentHandle, token: string): Promise<void> {
+  const { AccessorID } = await agent.createClient({ token }).request<{ AccessorID: string }>("/v1/acl/token/self");
+  await agent.createClient({ token: managementSecret }).request(`/v1/acl/token/${AccessorID}`, { method: "DELETE" });
+}
+
+describe("liveConfig", () => {
+  it("liveConfig follows a key, and keeps the last valid value after an invalid update or a deletion", async () => {
+    await using agent = await createAgent();
+    const { kv } = agent.consul;
+    const changes = calls<{ port: number }>();
+    const errors = calls<ConsulError>();
+    await kv.put("db", { port: 1 });
+    using config = await agent.consul.liveConfig("db", v.object({ port: v.number() }), {
+      onChange: changes.listener,
+      onError: errors.listener,
+    });
+    const port: number = config.value.port;
+    assert.equal(port, 1);
+
+    await kv.put("db", { port: "x" });
+    assert.match((await errors.next()).message, /^Invalid configuration at db\.port: /);
+    await kv.delete("db");
+    assert.match((await errors.next()).message, /^Missing configuration at db: /);
+    assert.deepEqual(config.value, { port: 1 });
+
+    await kv.put("db", { port: 2 });
+    assert.deepEqual([await changes.next(), config.value], [{ port: 2 }, { port: 2 }]);
+  });
+
+  it("liveConfig turns a prefix into nested objects of JSON and text, and rejects a key that is also a folder", async () => {
+    await using agent = await createAgent();
+    const stored = { "": "", "db/": "", "db/port": "80", "db/host": "a.example", version: '"1.0"', "__proto__/on": "true" };
+    for (const [key, text] of Object.entries(stored)) await agent.consul.kv.put(`app/${key}`, text);
+    const errors = calls<ConsulError>();
+    using config = await agent.consul.liveConfig("app/", z.unknown(), { onError: errors.listener });
+    assert.equal(JSON.stringify(config.value), '{"__proto__":{"on":true},"db":{"host":"a.example","port":80},"version":"1.0"}');
+
+    await agent.consul.kv.put("app/db", "1");
+    assert.match((await errors.next()).message, /app\/db: this is both a key and a folder/);
+  });
+
+  it("liveConfig starts with the schema's defaults if the stored value is invalid, and rejects without defaults", async () => {
+    await using agent = await createAgent();
+    await agent.consul.kv.put("app/port", "many");
+    const errors = calls<ConsulError>();
+    using config = await agent.consul.liveConfig("app/", z.object({ port: z.int().default(80) }), { onError: errors.listener });
+    assert.deepEqual([config.value, (await errors.next()).code], [{ port: 80 }, "bad-request"]);
+
+    await assert.rejects(agent.consul.liveConfig("app/", z.object({ port: z.int() })), /app\.port: .*received string/);
+    await assert.rejects(agent.consul.liveConfig("app/", {} as never), /schema must be a Standard Schema/);
+    await assert.rejects(agent.consul.liveConfig("app/", z.unknown(), { signal: AbortSignal.abort() }), { name: "AbortError" });
+  });
+
+  it("liveConfig survives a callback that throws, and changes no more after close", async () => {
+    await using agent = await createAgent();
+    const errors = calls<Error>();
+    await using consul = createClient({ address: String(agent.url), onError: errors.listener });
+    const closed = await consul.liveConfig("level", z.string().default("info"));
+    closed.close();
+    await consul.liveConfig("level", z.string().optional(), {
+      onChange(level) {
+        throw new Error(level);
+      },
+    });
+
+    for (const level of ["warn", "debug"]) {
+      await consul.kv.put("level", level);
+      assert.equal((await errors.next()).message, level);
+    }
+    assert.equal(closed.value, "info");
+  });
+
+  it("liveConfig reports that it has ended when its fixed token is revoked", async () => {
+    await using agent = await createAgent({ config: aclConfig });
+    const token = await tokenWith(agent.fetch, hcl("key_prefix::read"));
+    await using consul = createClient({ address: String(agent.url), token });
+    const errors = calls<ConsulError>();
+    await consul.liveConfig("a", z.unknown(), { onError: errors.listener });
+    await revoke(agent, token);
+    assert.match((await errors.next()).message, /^"a" is no longer updated: .*403/);
+  });
+});
+
+describe("a watch whose token comes from a function", () => {
+  const rules = hcl("key_prefix::read service_prefix::read node_prefix::read");
+  const watches: Readonly<Record<string, (consul: Client) => AsyncGenerator<unknown>>> = {
+    "kv.watch": (consul) => consul.kv.watch("a/b"),
+    "kv.watchList": (consul) => consul.kv.watchList("a/"),
+    "service.watch": (consul) => consul.service("web").watch(),
+    "health.watch": (consul) => consul.health.watch({ service: "web" }),
+    watch: (consul) => consul.watch("/v1/catalog/service/web"),
+    watchEndpoint: (consul) => consul.watchEndpoint("web"),
+  };
+
+  for (const [name, open] of Object.entries(watches))
+    it(`${name} continues with a new token after the old one was revoked, but throws if the first one is wrong`, async () => {
+      await using agent = await createAgent({ config: aclConfig });
+      const admin = agent.createClient({ token: managementSecret });
+      async function write(port: number): Promise<void> {
+        await admin.kv.put("a/b", port);
+        const Check = { CheckID: "c", Name: "c", ServiceID: "web", Status: "passing", Output: `${port}` };
+        const body = { Node: "n", Address: "10.0.0.1", Service: { Service: "web", Port: port }, Check };
+        await admin.request("/v1/catalog/register", { method: "PUT", body });
+      }
+
+      let token = await tokenWith(agent.fetch, rules);
+      const errors = calls<Error>();
+      await using consul = createClient({ address: String(agent.url), token: () => token, onError: errors.listener });
+      await write(40_001);
+      const states = open(consul);
+      await states.next();
+
+      const next = states.next();
+      await revoke(agent, token);
+      assert.equal(((await Promise.race([errors.next(), next])) as ConsulError).code, "permission-denied");
+      await assert.rejects(open(consul).next(), { code: "permission-denied" });
+
+      await write(40_002);
+      token = await tokenWith(agent.fetch, rules);
+      assert.match(JSON.stringify((await next).value), /40002/);
+    });
+});
