@@ -499,7 +499,7 @@ export interface ConfigKeys {
   readonly enable_syslog?: boolean | undefined;
   /**
    * The key that encrypts gossip, in base64, as `consul keygen` prints it. It is used only while
-   * the data directory has no keyring file.
+   * the data directory has no keyring file. After a rotation, update it and run `consul reload`.
    */
   readonly encrypt?: string | undefined;
   /**
