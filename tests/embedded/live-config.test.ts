@@ -13,7 +13,7 @@ function calls<Argument>() {
   const received = on(emitter, "call");
   return {
     listener: (argument: Argument): void => void emitter.emit("call", argument),
-    next: async (): Promise<Argument> => (await received.next()).value[0],
+    next: async (): Promise<Argument> => (await received.next()).value![0],
   };
 }
 

@@ -38,8 +38,8 @@ interface LiveConfigContext {
 /** What the watch of a key or of a prefix yields. */
 type Stored = Entry | undefined | readonly Entry[];
 
-const optionRules: Rules<LiveConfigOptions<never>> = { ...readRules, onChange: callback, onError: callback };
-const schemaRule = rule("a Standard Schema, such as one of Zod, Valibot or ArkType", isStandardSchema);
+const optionRules: Rules<LiveConfigOptions<unknown>> = { ...readRules, onChange: callback, onError: callback };
+const schemaRule = rule<object>("a Standard Schema, such as one of Zod, Valibot or ArkType", isStandardSchema);
 
 export async function liveConfig<Config>(
   { kv, report }: LiveConfigContext,
@@ -49,7 +49,7 @@ export async function liveConfig<Config>(
 ): Promise<LiveConfig<Config>> {
   parseArgument(nonEmpty, key, "key");
   parseArgument(schemaRule, schema, "schema");
-  const { onChange, onError = report, ...options } = parseOptions<LiveConfigOptions<Config>>(optionRules, given);
+  const { onChange, onError = report, ...options } = parseOptions(optionRules as Rules<LiveConfigOptions<Config>>, given);
   const isPrefix = key.endsWith("/");
   const updates: Watch<Stored> = isPrefix ? kv.watchList(key, options) : kv.watch(key, options);
   let isClosed = false;

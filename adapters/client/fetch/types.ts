@@ -181,16 +181,17 @@ export interface Client extends BasicClient {
   /**
    * Returns a value that follows a key, and that keeps its last valid state. It waits for an agent.
    *
-   * The schema gets the key's value as JSON, or as text if it is not JSON, or `undefined` if the key
-   * is missing. If `key` ends with "/", the schema gets an object with the keys below it. If the
-   * first value is invalid, `onError` is called, and the schema's value for a missing key applies.
+   * The schema gets the key's value as JSON, or as text if it is not JSON, or `undefined` if the
+   * key is missing. If `key` ends with "/", the schema gets an object with the keys below it. If
+   * the first value is invalid, `onError` is called, and the schema's defaults apply.
    *
    * @throws {ConsulError} `"bad-request"` if the schema accepts neither the first value nor a
    *   missing one, and `"permission-denied"` if the token may not read it.
    * @example
    * import { z } from "zod";
    *
-   * const limits = await consul.liveConfig("shop/limits/", z.object({ items: z.int().default(20) }));
+   * const schema = z.object({ items: z.int().default(20) });
+   * const limits = await consul.liveConfig("shop/limits/", schema);
    * console.log(limits.value.items);
    */
   liveConfig<Config>(
