@@ -2,7 +2,13 @@
 
 import { formatLocalTimestamp, utc } from "../../core/base/dates/time-zone.ts";
 import { jsonString } from "../../core/formats/go/json-write.ts";
-import type { Change, ChangeKind, RecordByChangeKind } from "../../core/state/catalog/model/changes.ts";
+import {
+  type Change,
+  type ChangeKind,
+  isHistoryGap,
+  type KvHistoryGap,
+  type RecordByChangeKind,
+} from "../../core/state/catalog/model/changes.ts";
 import type { KvRecord, LeaderTime } from "../../core/state/catalog/model/records.ts";
 import { isDeletion } from "../../core/state/catalog/tables/kv-history.ts";
 import { checkJson, kvJson, nodeJson, nodeServiceJson, sessionJson } from "./shapes.ts";
@@ -32,6 +38,13 @@ export function changeJson({ id, index, time, kind, isState, before, after }: Ch
 export function kvVersionJson(record: KvRecord): string {
   const author = record.author === undefined ? "" : `"Author":${jsonString(record.author)},`;
   return `{"Version":${record.modifyIndex},"Time":${timeJson(record.time)},${author}"Deleted":${isDeletion(record)},${kvJson(record).slice(1)}`;
+}
+
+export function kvVersionOrGapJson(item: KvRecord | KvHistoryGap): string {
+  if (!isHistoryGap(item)) return kvVersionJson(item);
+  const { prefix, end } = item;
+  const endJson = end === undefined ? "null" : `{"Index":${end.index},"Time":${timeJson(end.time)}}`;
+  return `{"Gap":{"Prefix":${jsonString(prefix)},"End":${endJson}}}`;
 }
 
 function timeJson(time: LeaderTime = 0): string {

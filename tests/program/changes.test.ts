@@ -88,7 +88,7 @@ describe("the change stream and KV history", () => {
       ["changes?node=a&node=b", /one node only/],
       ["changes?filter=a", /no filter expression/],
       ["kv/a?version=x", /that \?history lists/],
-      ["kv/a?history&recurse", /Conflicting flags/],
+      ["kv/a?version=1&recurse", /Conflicting flags/],
       ["kv/a?history&raw", /Name it with \?version/],
     ] as const) {
       const { status, body } = await agent.request("GET", `/v1/${path}`);

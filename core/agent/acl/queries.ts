@@ -41,6 +41,7 @@ export function requiredPermissions(query: Query, demandsKeyList: boolean): Requ
       return { demands: { resource: "key", action: "read", name: query.key }, rows: none };
     case "kvList":
     case "kvKeys":
+    case "kvTreeHistory":
       return listing(query.prefix, demandsKeyList);
     case "changes":
       return { rows: ofEverything, listsKeys: demandsKeyList };

@@ -9,7 +9,7 @@ const services: ReadonlySet<string> = new Set(
 /** Our additions to those services. */
 const proconsulMethods: ReadonlySet<string> = new Set(
   `ACL.Denials ACL.Explain ACL.Suggest Health.ChecksSince Health.Outages Health.ServiceIndex Health.Subscribe Internal.Changes
-   KVS.History KVS.HistoryRules KVS.HistorySet Operator.TransferLeader`.split(/\s+/),
+   KVS.History KVS.HistoryRules KVS.HistorySet KVS.TreeHistory Operator.TransferLeader`.split(/\s+/),
 );
 
 export function isConsulMethod(method: string): boolean {

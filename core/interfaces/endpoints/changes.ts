@@ -5,6 +5,8 @@ import type { Fields } from "../../formats/codec/fields.ts";
 import {
   type Change,
   type ChangeKind,
+  isHistoryGap,
+  type KvHistoryGap,
   type KvHistoryRule,
   parseChangeKinds,
   type RecordByChangeKind,
@@ -80,6 +82,14 @@ export const kvHistory: ReadMethod<"kvHistory"> = {
   ...listResultCodec("Entries", encodeVersion, decodeVersion),
 };
 
+export const kvTreeHistory: ReadMethod<"kvTreeHistory"> = {
+  method: "KVS.TreeHistory",
+  kind: "kvTreeHistory",
+  encode: ({ prefix }) => ({ Prefix: prefix }),
+  decode: (fields) => ({ kind: "kvTreeHistory", prefix: strictUtf8Field(fields, "Prefix") }),
+  ...listResultCodec("Entries", encodeVersionOrGap, decodeVersionOrGap),
+};
+
 export const kvHistoryRules: ReadMethod<"kvHistoryRules"> = {
   method: "KVS.HistoryRules",
   kind: "kvHistoryRules",
@@ -124,6 +134,18 @@ function encodeVersion(record: KvRecord): Struct {
 
 function decodeVersion(fields: Fields): KvRecord {
   return withAuthor(fields.text("Author") || undefined, { ...decodeKv(fields), time: fields.unsigned("Time") });
+}
+
+function encodeVersionOrGap(item: KvRecord | KvHistoryGap): Struct {
+  if (!isHistoryGap(item)) return encodeVersion(item);
+  const { prefix, end } = item;
+  return { Gap: true, Prefix: prefix, End: end === undefined ? null : { Index: end.index, Time: Math.floor(end.time) } };
+}
+
+function decodeVersionOrGap(fields: Fields): KvRecord | KvHistoryGap {
+  if (!fields.flag("Gap")) return decodeVersion(fields);
+  const end = optionalStructField(fields, "End");
+  return { prefix: strictUtf8Field(fields, "Prefix"), end: end && { index: end.unsigned("Index"), time: end.unsigned("Time") } };
 }
 
 type Codec<Record> = readonly [encode: (record: Record) => Struct, decode: (fields: Fields) => Record | undefined];

@@ -3,7 +3,7 @@ import type { Command, CommandResult } from "../../state/catalog/model/commands.
 import type { QueryKind } from "../../state/catalog/model/queries.ts";
 import { aclReadMethods } from "./acl-reads.ts";
 import { deregisterCall, nodeServices, nodes, registerCall, serviceInstances, services } from "./catalog.ts";
-import { changes, kvHistory, kvHistoryRules, setKvHistoryRuleCall } from "./changes.ts";
+import { changes, kvHistory, kvHistoryRules, kvTreeHistory, setKvHistoryRuleCall } from "./changes.ts";
 import { configEntries, configEntry, deleteEntryCalls, putEntryCall, serviceConfig } from "./config-entry.ts";
 import { caRoots } from "./connect-ca.ts";
 import { coordinate, coordinates, updateCoordinateCall } from "./coordinate.ts";
@@ -34,6 +34,7 @@ export const readMethods: {
   kvKeys,
   kvHistory,
   kvHistoryRules,
+  kvTreeHistory,
   changes,
   configEntry,
   configEntries,

@@ -2,13 +2,15 @@
 
 import { concat, equalBytes, strictText, utf8 } from "../../../core/base/bytes.ts";
 import { isObject } from "../../../core/base/objects/json.ts";
-import type { ExactJson } from "../../../core/base/types/json.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/formats/go/json-write.ts";
+import { escapeUnprintable } from "../../../core/formats/go/text.ts";
 import { type Api, ApiError, openApi } from "../api/api.ts";
-import { type KvPair, pairOf, readPairs, writePair } from "../api/kv.ts";
+import { readPairs, writePair } from "../api/kv.ts";
+import { type KvVersion, keepsNone, readTreeHistory, versionOf } from "../api/kv-history.ts";
 import { allSharedFlags } from "../client-flags.ts";
-import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
+import { type Call, CommandError, defineCommand, orFail, printError, printLine, withoutLeadingSlash } from "../command.ts";
 import { switchFlag } from "../flags.ts";
+import { restoreTree, treeFlags } from "../kv-tree-restore.ts";
 import { formatTable } from "../table.ts";
 import { unifiedDiff } from "../unified-diff.ts";
 
@@ -17,6 +19,7 @@ const flags = {
   disable: switchFlag("Switch the history off for the given prefix, and delete its earlier versions."),
   enable: switchFlag("Switch the history on for the given prefix."),
   prefixes: switchFlag("List the prefixes for which the history is switched on or off."),
+  recurse: switchFlag('List the versions of all keys with the prefix. This is the default if it ends with "/".'),
   format: { kind: "string", initial: "pretty", help: "The output format: pretty or json." },
   version: { kind: "uint", initial: 0n, help: "Print the whole value of this version." },
   ...allSharedFlags,
@@ -26,13 +29,14 @@ const history = defineCommand({
   usage: "consul kv history [options] [KEY_OR_PREFIX]",
   description: `
 Lists the versions of a key that the servers have kept, newest first, also after the key was deleted. The number of a
-version is the ModifyIndex that the key had.
+version is the ModifyIndex that the key had. For a prefix, it lists the versions of all its keys, including the deleted ones.
 
 The servers keep earlier versions only for prefixes that you have enabled with -enable, or for all keys in dev mode. A deleted
 secret remains readable in the history, and in snapshots.`,
   examples: [
     { purpose: "Keep versions from now on", line: "consul kv history -enable redis/" },
     { purpose: "List the versions", line: "consul kv history redis/config" },
+    { purpose: "See what has happened to a tree", line: "consul kv history redis/" },
     { purpose: "Print an earlier value", line: "consul kv history redis/config -version 418" },
   ],
   flags,
@@ -47,12 +51,15 @@ async function run(call: Call<typeof flags>): Promise<number> {
   const { context, flags, given, args } = call;
   if (flags.format !== "pretty" && flags.format !== "json")
     throw new CommandError(`Error! -format must be pretty or json, not ${flags.format}`);
-  if (["enable", "disable", "prefixes", "version"].filter((name) => given.has(name as keyof typeof flags)).length > 1)
-    throw new CommandError("Error! Give only one of -enable, -disable, -prefixes and -version");
+  if (["enable", "disable", "prefixes", "recurse", "version"].filter((name) => given.has(name as keyof typeof flags)).length > 1)
+    throw new CommandError("Error! Give only one of -enable, -disable, -prefixes, -recurse and -version");
   if (flags.enable || flags.disable) return switchHistory(call);
   if (flags.all) throw new CommandError("Error! -all needs -enable or -disable");
   if (flags.prefixes) return listPrefixes(call);
-  const versions = await readVersions(await openApi(call), args[0] ?? "");
+  const [key = ""] = args;
+  const isTree = given.has("recurse") ? flags.recurse : key.endsWith("/") && !given.has("version");
+  if (isTree) return listTree(call, withoutLeadingSlash(key));
+  const versions = await readVersions(await openApi(call), key);
   const chosen = given.has("version") ? findVersion(versions, String(flags.version)) : undefined;
   if (flags.format === "json")
     printLine(context, indentJson(jsonInInsertionOrder(chosen?.json ?? versions.map(({ json }) => json))));
@@ -90,19 +97,30 @@ async function listPrefixes(call: Call<typeof flags>): Promise<number> {
   return 0;
 }
 
-function listing(versions: readonly KvVersion[]): string {
-  const hasAuthors = versions.some(({ author }) => author !== "");
-  const head = ["Version", "Time", ...(hasAuthors ? ["Author"] : []), "Bytes", "Value"];
-  return formatTable([head, ...versions.map((version) => row(version, hasAuthors))]);
+async function listTree(call: Call<typeof flags>, prefix: string): Promise<number> {
+  const { context, flags } = call;
+  const { versions, lastGap, isFiltered } = await readTreeHistory(await openApi(call), prefix);
+  if (isFiltered) printError(context, "Warning: the token may not read all keys with this prefix, so some are left out.");
+  if (versions.length === 0)
+    throw new CommandError(`Error! No version is kept of any key with the prefix: ${prefix}${lastGap ? "" : howToEnable}`);
+
+  const newestFirst = versions.toSorted((one, other) => Number(other.modifyIndex - one.modifyIndex));
+  if (flags.format === "json") printLine(context, indentJson(jsonInInsertionOrder(newestFirst.map(({ json }) => json))));
+  else printLine(context, listing(newestFirst, { hasKeys: true }));
+  return 0;
 }
 
-function row({ modifyIndex, time, author, value, isDeletion }: KvVersion, hasAuthors: boolean): readonly string[] {
-  return [
+function listing(versions: readonly KvVersion[], { hasKeys = false } = {}): string {
+  const hasAuthors = versions.some(({ author }) => author !== "");
+  const head = ["Version", "Time", ...(hasAuthors ? ["Author"] : []), ...(hasKeys ? ["Key"] : []), "Bytes", "Value"];
+  const rows = versions.map(({ modifyIndex, time, author, key, value, isDeletion }) => [
     String(modifyIndex),
     time || "-",
     ...(hasAuthors ? [preview(author) || "-"] : []),
+    ...(hasKeys ? [escapeUnprintable(key)] : []),
     ...(isDeletion ? ["-", "(deleted)"] : [String(value.length), preview(strictText(value))]),
-  ];
+  ]);
+  return formatTable([head, ...rows]);
 }
 
 /** One line without control characters, because a terminal would obey them. */
@@ -144,22 +162,36 @@ function nameOf({ key, modifyIndex, isDeletion }: KvVersion): string {
 }
 
 const restore = defineCommand({
-  usage: "consul kv restore [options] KEY",
+  usage: "consul kv restore [options] KEY_OR_PREFIX",
   description: `
 Writes the value and the flags of an earlier version as a new version. Nothing is written if somebody else changes the key
-at the same time. "consul kv history" lists the versions.`,
+at the same time. "consul kv history" lists the versions.
+
+With -recurse, it restores all keys with the prefix to their state at -time or -index, and deletes those that did not exist
+then. It writes nothing if the history does not reach back that far. If it is interrupted, repeat it with the same -index.`,
   examples: [
     { purpose: "Go back to a version", line: "consul kv restore redis/config -version 418" },
     { purpose: "Undo a deletion", line: "consul kv restore redis/config" },
+    {
+      purpose: "See what undoing the last ten minutes would change",
+      line: "consul kv restore -recurse -time 10m -dry-run redis/",
+    },
   ],
   flags: {
     version: { kind: "uint", initial: 0n, help: "The version to restore. For a deleted key, the default is its last value." },
+    recurse: switchFlag("Restore all keys with the prefix. Needs -time or -index."),
+    ...treeFlags,
     ...allSharedFlags,
   },
   flagsAnywhere: true,
   async run(call) {
     const { context, flags, given, args } = call;
     const [key = ""] = args;
+    if (flags.recurse && given.has("version")) throw new CommandError("Error! With -recurse, give -index instead of -version");
+    if (flags.recurse) return restoreTree(call, await openApi(call), withoutLeadingSlash(key));
+    const treeFlag = Object.keys(treeFlags).find((name) => given.has(name));
+    if (treeFlag !== undefined) throw new CommandError(`Error! -${treeFlag} needs -recurse`);
+
     const api = await openApi(call);
     // This read comes first, so that a change after it fails the write.
     const [current] = await orFail("Error querying Consul agent", readPairs(api, key, {}));
@@ -179,21 +211,8 @@ at the same time. "consul kv history" lists the versions.`,
 
 export const commands = { history, diff, restore };
 
-/** The number of a version is its `modifyIndex`. */
-interface KvVersion extends KvPair {
-  /** In RFC 3339. "" if it is unknown. */
-  readonly time: string;
-  /** "" if it was written without ACLs. */
-  readonly author: string;
-  readonly isDeletion: boolean;
-  /** As the agent sent it. */
-  readonly json: ExactJson;
-}
-
 /** Newest first. */
 type KvVersions = readonly [KvVersion, ...KvVersion[]];
-
-const keepsNone = "Error! This cluster keeps no history of keys. The agent and its servers must be Proconsul.";
 
 const howToEnable = '\nEarlier versions are kept only after "consul kv history -enable PREFIX".';
 
@@ -208,18 +227,6 @@ async function readVersions(api: Api, key: string): Promise<KvVersions> {
   const [newest, ...earlier] = Array.isArray(body) ? body.map(versionOf) : [];
   if (newest === undefined) throw new CommandError(`Error! No key exists, and no version is kept, at: ${key}${howToEnable}`);
   return [newest, ...earlier];
-}
-
-function versionOf(json: ExactJson): KvVersion {
-  // Consul ignores the parameter, and answers with the current value.
-  if (!isObject(json) || json["Version"] === undefined) throw new CommandError(keepsNone);
-  return {
-    ...pairOf(json),
-    time: String(json["Time"] ?? ""),
-    author: String(json["Author"] ?? ""),
-    isDeletion: json["Deleted"] === true,
-    json,
-  };
 }
 
 /** Throws a `CommandError` that lists the versions if this one is not among them. */

@@ -8,7 +8,7 @@ import { goQuote } from "../../../core/formats/go/text.ts";
 import type { KvOp } from "../../../core/state/catalog/model/commands.ts";
 import type { KvRecord } from "../../../core/state/catalog/model/records.ts";
 import { isDeletion } from "../../../core/state/catalog/tables/kv-history.ts";
-import { kvVersionJson } from "../change-shapes.ts";
+import { kvVersionJson, kvVersionOrGapJson } from "../change-shapes.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { logTooLarge } from "../log.ts";
@@ -60,10 +60,12 @@ function get(context: ApiContext, request: HttpRequest, parameters: ReadParamete
 /** Serves all retained versions of a key, or the one selected by `version`. */
 function history(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   const { query } = request;
-  refuseConflicts(query, [true, query.flag("keys"), query.flag("recurse")]);
+  refuseConflicts(query, [true, query.flag("keys")]);
+  refuseConflicts(query, [query.flag("recurse"), query.has("version")]);
   const version = query.has("version") ? versionOf(query.get("version")) : undefined;
   const raw = query.flag("raw");
   if (raw && version === undefined) throw new HttpError(400, "Only one version can be raw. Name it with ?version=.");
+  if (query.flag("recurse")) return treeHistory(context, request, parameters);
   return serveShared<"kvHistory">(context, request, {
     query: { kind: "kvHistory", key: requirePathSuffix(request, missingKey), version },
     layout: raw ? "raw" : "",
@@ -76,6 +78,17 @@ function history(context: ApiContext, request: HttpRequest, parameters: ReadPara
       return buildRenderedReply(200, jsonBody(jsonArray(versions, kvVersionJson), pretty), meta, undefined);
     },
     ...(version === undefined && { list: { write: kvVersionJson } }),
+  });
+}
+
+function treeHistory(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
+  return serveShared<"kvTreeHistory">(context, request, {
+    query: { kind: "kvTreeHistory", prefix: request.rest },
+    parameters,
+    ...kvRead,
+    render: (items, meta, pretty) =>
+      buildRenderedReply(200, jsonBody(jsonArray(items, kvVersionOrGapJson), pretty), meta, undefined),
+    list: { write: kvVersionOrGapJson },
   });
 }
 

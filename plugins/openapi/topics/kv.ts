@@ -46,6 +46,12 @@ const version = namedSchema(
   object({ Version: int64, Time: maybeTime, "Author?": string, Deleted: boolean, ...kvPairFieldSchemas }),
 );
 
+const historyGap = namedSchema(
+  "KeyHistoryGap",
+  "Before `End`, versions of the keys with this prefix may be missing. `End` is null if their history is off.",
+  object({ Gap: object({ Prefix: string, End: orNull(object({ Index: int64, Time: maybeTime })) }) }),
+);
+
 const tookEffect = { 200: jsonResponse(boolean, "`false` if a condition was not met, and nothing has changed.") };
 
 function setHistory(summary: string): Operation {
@@ -75,13 +81,17 @@ export const kvTopic: OperationGroup = {
         queryParameter("recurse", boolean, "Reads all keys with the prefix."),
         queryParameter("keys", boolean, "Lists only the names of the keys with the prefix."),
         queryParameter("separator", string, "With `keys`, cuts each name after the first separator that follows the prefix."),
-        queryParameter("history", boolean, "Lists the versions of the key that the servers keep, newest first."),
+        queryParameter(
+          "history",
+          boolean,
+          "Lists the versions of the key that the servers keep, newest first. With `recurse`, lists those of all keys with the prefix, oldest first for each key, and their gaps.",
+        ),
         queryParameter("version", int64, "Reads one of these versions."),
         blockingQuery,
       ],
       responses: {
         200: jsonResponse(
-          anyOf(list(kvPair), strings, list(version)),
+          anyOf(list(kvPair), strings, list(version), list(anyOf(version, historyGap))),
           "A list, even for one key. It has names with `keys`, and versions with `history` or `version`.",
           { "text/plain": binarySchema },
         ),

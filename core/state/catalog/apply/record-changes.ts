@@ -8,7 +8,7 @@ import {
   historyPrefixLengthMax,
   historyPrunedPerLogEntryMax,
 } from "../../../scheduling/limits/work-limits.ts";
-import type { KvHistoryRule, RecordChange } from "../model/changes.ts";
+import type { KvHistoryRule, RecordChange, Retention } from "../model/changes.ts";
 import { CommandRejected } from "../model/command-rejected.ts";
 import type { BarrierCommand } from "../model/commands.ts";
 import type { KvRecord } from "../model/records.ts";
@@ -100,12 +100,19 @@ export function applyLeaderAndRetention(tables: Tables, { leadership }: BarrierC
   if (leadership === undefined) return;
   const { changes } = tables;
   const hasNewLimits = !deepEqual(changes.retention, leadership.retention);
+  if (!deepEqual(limitsPerKey(changes.retention), limitsPerKey(leadership.retention)))
+    tables.history.forgetUntil({ index: tables.lastIndex, time: changes.lastTime });
   changes.retention = leadership.retention;
   if (hasNewLimits) pruneKvHistory(tables);
   tables.now = leadership.time;
   if (changes.leader?.term === leadership.leader.term) return;
   tables.note({ kind: "leader", before: changes.leader, after: leadership.leader });
   changes.leader = leadership.leader;
+}
+
+/** After these have changed, the number of a key's versions does not show whether some are gone. */
+function limitsPerKey({ versionsMax, prefixes, isOnByDefault }: Retention): readonly unknown[] {
+  return [versionsMax, prefixes, isOnByDefault];
 }
 
 /**
@@ -124,6 +131,9 @@ export function setHistoryRule(tables: Tables, index: LogIndex, { prefix, isEnab
       `Cannot configure the KV history of ${goQuote(prefix)}: there are ${historyPrefixesMax} prefixes already. Switch another one off`,
     );
   if (deepEqual(rules, history.rules)) return;
+  const wasEnabled = (isHistoryEnabled(history.rules, prefix) ?? changes.retention.isOnByDefault) === true;
+  if (isEnabled && !wasEnabled) history.enabledAt.set(prefix, { index, time: changes.lastTime });
+  for (const enabled of history.enabledAt.keys()) if (!isEnabled && enabled.startsWith(prefix)) history.enabledAt.delete(enabled);
   history.rules = rules;
   tables.bump(topics.historyRules, index);
   if (!isEnabled) pruneKvHistory(tables);

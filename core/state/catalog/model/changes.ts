@@ -172,3 +172,20 @@ export interface KvHistoryRule {
   readonly prefix: string;
   readonly isEnabled: boolean;
 }
+
+/** A command of the log. `time` may be earlier than its own, if no key has changed in between. */
+export interface HistoryPoint {
+  readonly index: LogIndex;
+  readonly time: LeaderTime;
+}
+
+/** Says that the history cannot tell what the keys with this prefix were before `end`. */
+export interface KvHistoryGap {
+  readonly prefix: string;
+  /** Undefined if the history is off for these keys. */
+  readonly end: HistoryPoint | undefined;
+}
+
+export function isHistoryGap(item: KvRecord | KvHistoryGap): item is KvHistoryGap {
+  return "prefix" in item;
+}

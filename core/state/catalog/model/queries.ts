@@ -10,7 +10,7 @@ import type { EpochMillis, LogIndex } from "../../../base/types/ids.ts";
 import type { StringMap } from "../../../base/types/json.ts";
 import type { Steps } from "../../../scheduling/limits/steps.ts";
 import type { AclQuery, AclQueryResults } from "./acl-records.ts";
-import type { Change, ChangeSelection, Cursor, KvHistoryRule, RetentionHorizon } from "./changes.ts";
+import type { Change, ChangeSelection, Cursor, KvHistoryGap, KvHistoryRule, RetentionHorizon } from "./changes.ts";
 import type { TxnOp, TxnResult } from "./commands.ts";
 import type { ConnectQuery, ConnectQueryResults, GatewayLinkRecord, InstanceBehindGateway } from "./connect-records.ts";
 import type {
@@ -59,6 +59,8 @@ export type Query =
   | { readonly kind: "kvKeys"; readonly prefix: string; readonly separator: string }
   /** The versions of a key, or only the one whose ModifyIndex is `version`. */
   | { readonly kind: "kvHistory"; readonly key: string; readonly version?: LogIndex | undefined }
+  /** The versions of all keys with a prefix, also of deleted ones. */
+  | { readonly kind: "kvTreeHistory"; readonly prefix: string }
   /** The prefixes for which the history is switched on or off. */
   | { readonly kind: "kvHistoryRules" }
   /** The changes after a cursor, or all that are remembered. `resets` asks for the state. */
@@ -126,6 +128,8 @@ export interface QueryResults extends AclQueryResults, ConnectQueryResults {
   readonly kvKeys: readonly string[];
   /** Newest first. A version with the CreateIndex 0 says that the key was deleted. */
   readonly kvHistory: readonly KvRecord[];
+  /** The first item is the gap of the whole prefix. Each key's versions come oldest first. */
+  readonly kvTreeHistory: readonly (KvRecord | KvHistoryGap)[];
   /** Sorted by prefix. */
   readonly kvHistoryRules: readonly KvHistoryRule[];
   readonly changes: readonly (RetentionHorizon | Change)[];

@@ -44,6 +44,7 @@ import { outages } from "./health.ts";
 import { byAddress, checkServiceNodes, gatewayDump, isInstanceListLong, serviceInstances } from "./instances.ts";
 import { intention, intentionCheck, intentionMatch, intentions, isIntentionListLong } from "./intentions.ts";
 import { kvGet, kvKeys, kvList, longKvKeys, longKvList } from "./kv.ts";
+import { kvTreeHistory, longKvTreeHistory } from "./kv-tree-history.ts";
 import { preparedInstances, preparedQueries, preparedQuery, resolvePreparedQuery } from "./prepared-queries.ts";
 import { coordinate, coordinates, nodeSessions, session, sessions } from "./sessions.ts";
 import { baseQueryOfChecksSince, checksWithStatusTime } from "./since.ts";
@@ -86,6 +87,7 @@ const definitions: { readonly [Kind in QueryKind]: QueryDefinition<Kind> } = {
       kvHistory(tables, query).result.reduce((bytes, { key, value }) => bytes + key.length + value.length, 0) >
       singleTurnBytesMax,
   ),
+  kvTreeHistory: { evaluate: kvTreeHistory, long: { applies: () => true, evaluate: longKvTreeHistory } },
   kvHistoryRules: short(kvHistoryRules),
   changes: { evaluate: changes, long: { applies: isChangeListLong, evaluate: evaluateLongChangeList } },
   txnRead: {

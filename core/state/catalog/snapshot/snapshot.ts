@@ -20,7 +20,7 @@ import type { LogIndex } from "../../../base/types/ids.ts";
 import { decodeZeroCopy, encode } from "../../../formats/codec/cbor.ts";
 import { migrateRows, migrateTables } from "../../../migrations/rows.ts";
 import { historyPrefixesMax, versionsPerKeyMax } from "../../../scheduling/limits/work-limits.ts";
-import type { KvHistoryRule, RecordChange } from "../model/changes.ts";
+import type { HistoryPoint, KvHistoryRule, RecordChange } from "../model/changes.ts";
 import { sessionCheckIds } from "../model/check-ids.ts";
 import type { JoinCodeRecord } from "../model/join-code-records.ts";
 import type { CheckRecord, KvRecord, ServiceRecord, SessionRecord } from "../model/records.ts";
@@ -30,10 +30,11 @@ import { aclTableNames, putAclRecord } from "../tables/acl-tables.ts";
 import { AuthorRunLengthCodec, type PackedAuthor, withAuthor } from "../tables/authors.ts";
 import type { ChangeLogMetadata } from "../tables/change-log.ts";
 import type { LoggedChange } from "../tables/change-queue.ts";
-import { isHistoryEnabled, sortByLongestPrefix } from "../tables/kv-history.ts";
+import { isDeletion, isHistoryEnabled, pointOf, sortByLongestPrefix } from "../tables/kv-history.ts";
 import type { LockDelayRow } from "../tables/lock-delays.ts";
 import { caseInsensitiveKey } from "../tables/table.ts";
 import type { Tables } from "../tables/tables.ts";
+import { topics } from "../tables/watch.ts";
 import { validateRow } from "./rows.ts";
 import { reuseEqual } from "./sharing.ts";
 
@@ -347,6 +348,7 @@ export class SnapshotReader {
     this.#tables.lastIndex = this.#lastIndex;
     if (!this.#hasChanges) this.#tables.changes.beginAt(this.#lastIndex);
     migrateTables(this.#tables);
+    this.#tables.history.forgetUntil(earliestCertainPoint(this.#tables));
     return { tables: this.#tables, lastIndex: this.#lastIndex, offset: this.#offset };
   }
 
@@ -465,6 +467,23 @@ export class SnapshotReader {
     }
     return reuseEqual(row, this.#replaced?.[table].held(row as never));
   }
+}
+
+/**
+ * A snapshot does not say what its history has forgotten. But the history drops its oldest versions
+ * first, so it lacks no deletion that followed both its oldest version and its last new rule.
+ */
+function earliestCertainPoint(tables: Tables): HistoryPoint {
+  const { history, kv, changes } = tables;
+  const lastRule = { index: tables.maxIndex(topics.historyRules), time: changes.lastTime };
+  const key = history.oldestKey;
+  if (key === undefined) return lastRule;
+
+  const [oldest, next = kv.get(key)] = history.of(key).reverse();
+  // A version enters the history when the next one replaces it.
+  const cause = oldest !== undefined && isDeletion(oldest) ? oldest : next;
+  if (cause === undefined) return { index: tables.lastIndex, time: changes.lastTime };
+  return cause.modifyIndex > lastRule.index ? pointOf(cause) : lastRule;
 }
 
 export function kvRecordFromRow(

@@ -16,7 +16,7 @@ import { WeightedIdQueue } from "../../../base/structures/age-list.ts";
 import type { RowId } from "../../../base/structures/packed-rows.ts";
 import type { LogIndex } from "../../../base/types/ids.ts";
 import type { Steps } from "../../../scheduling/limits/steps.ts";
-import type { KvHistoryRule, Retention } from "../model/changes.ts";
+import type { HistoryPoint, KvHistoryRule, Retention } from "../model/changes.ts";
 import type { KvRecord, LeaderTime } from "../model/records.ts";
 import type { FrozenKv } from "./kv-table.ts";
 import { RetainedKvVersions } from "./retained-keys.ts";
@@ -38,6 +38,10 @@ export function deletionMarker(key: string, index: LogIndex, time: LeaderTime): 
 
 export function isDeletion(version: KvRecord): boolean {
   return version.createIndex === 0;
+}
+
+export function pointOf({ modifyIndex, time = 0 }: KvRecord): HistoryPoint {
+  return { index: modifyIndex, time };
 }
 
 /** `rules` has the longest prefix first. Undefined if none matches. */
@@ -97,12 +101,20 @@ interface DeferredWork {
 export class KvHistory {
   /** The longest prefix first. The list is replaced, never changed. */
   rules: readonly KvHistoryRule[] = [];
+  /**
+   * Deletions up to this point may be forgotten without a trace. This and `enabledAt` are not part
+   * of a snapshot, so a server that has loaded one assumes the worst, and servers may differ.
+   */
+  forgottenUntil: HistoryPoint = { index: 0, time: 0 };
+  /** By prefix: when its history was switched from off to on. */
+  readonly enabledAt = new Map<string, HistoryPoint>();
   readonly #kept = new RetainedKvVersions();
   /** No chain is empty. */
   readonly #byKey = new Map<string, Chain>();
-  /** By row: its chain, and the next version in it. */
+  /** By row: its chain, the next version in it, and whether it is a deletion. */
   readonly #chains: (Chain | undefined)[] = [];
   readonly #newer: RowId[] = [];
+  readonly #isDeletion: boolean[] = [];
   readonly #ages = new WeightedIdQueue();
   #backlog: DeferredWork[] = [];
   /** The position of the first unfinished work in the backlog. */
@@ -111,6 +123,16 @@ export class KvHistory {
   /** Without the backlog. */
   get bytes(): number {
     return this.#ages.weight;
+  }
+
+  /** The key of the version that goes next when the bytes are used up. */
+  get oldestKey(): string | undefined {
+    return this.bytes > 0 ? this.#chains[this.#ages.oldest]?.key : undefined;
+  }
+
+  /** Notes that deletions up to `point` may be missing. */
+  forgetUntil(point: HistoryPoint): void {
+    if (point.index > this.forgottenUntil.index) this.forgottenUntil = point;
   }
 
   /**
@@ -203,7 +225,8 @@ export class KvHistory {
   *#addTree({ prefix, keys }: DeletedTree, additionsOf: (last: KvRecord) => readonly Addition[], bytesMax: number): Steps<void> {
     let added = 0;
     for (const last of keys.records(prefix)) {
-      for (const [version, keptMax] of additionsOf(last)) {
+      const additions = additionsOf(last);
+      for (const [version, keptMax] of additions) {
         this.#add(version, keptMax, bytesMax);
         if (keptMax > 0 && bytesOfVersion(version) <= bytesMax) added += bytesOfVersion(version);
       }
@@ -214,7 +237,10 @@ export class KvHistory {
         yield;
       }
       // The tree has pushed out all older versions, so its other keys have none that could mislead.
-      if (added > bytesMax) break;
+      if (added > bytesMax) {
+        for (const [version] of additions) this.forgetUntil(pointOf(version));
+        break;
+      }
     }
     keys.release();
   }
@@ -227,6 +253,7 @@ export class KvHistory {
       this.#ages.push(id, bytes);
       this.#chains[id] = chain;
       this.#newer[id] = id;
+      this.#isDeletion[id] = isDeletion(version);
       if (chain.length++ === 0) {
         chain.oldest = id;
         this.#byKey.set(chain.key, chain);
@@ -238,8 +265,11 @@ export class KvHistory {
   }
 
   #trim(bytesMax: number, rowsMax: number): void {
-    for (let left = rowsMax; left > 0 && this.#ages.weight > bytesMax; left--)
-      this.#dropOldest(this.#chains[this.#ages.oldest] as Chain);
+    for (let left = rowsMax; left > 0 && this.#ages.weight > bytesMax; left--) {
+      const id = this.#ages.oldest;
+      if (this.#isDeletion[id]) this.forgetUntil(pointOf(this.#kept.read(id)));
+      this.#dropOldest(this.#chains[id] as Chain);
+    }
   }
 
   #dropOldest(chain: Chain): void {

@@ -69,6 +69,7 @@ const unrecorded = [
   "KVS.History",
   "KVS.HistoryRules",
   "KVS.HistorySet",
+  "KVS.TreeHistory",
   "Internal.Changes",
   "Health.ChecksSince",
   "Health.Outages",

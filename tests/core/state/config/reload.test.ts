@@ -72,7 +72,8 @@ describe("planReload", () => {
   it("planReload applies a new `encrypt` only if a keyring file takes precedence over it", async () => {
     const first = 'encrypt = "tbLJg26ZJyJ9pK3qhc9jig=="';
     const second = 'encrypt = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="';
-    const withDataDir = (fragment: string) => loadConfig({ ...emptySources, fragments: ['data_dir = "/d" bind_addr = "127.0.0.1"', fragment] }, configHost());
+    const withDataDir = (fragment: string) =>
+      loadConfig({ ...emptySources, fragments: ['data_dir = "/d" bind_addr = "127.0.0.1"', fragment] }, configHost());
     const ignored = async (running: string, next: string) =>
       planReload(await withDataDir(running), await withDataDir(next)).ignored;
     assert.deepEqual(await ignored(first, second), []);
