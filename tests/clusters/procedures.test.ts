@@ -306,7 +306,7 @@ describe("the procedures for a running cluster", { skip: missingProgram("jq", "j
       machine.save("gossip.hcl", guide.take("round 3").replace("KEY", key));
       await machine.reload();
     }
-    await waitFor(findings, (text) => !/encrypt-outdated|restart-required/.test(text));
+    await waitFor(findings, (text) => !/encrypt-outdated|have changed: .*\bencrypt\b/.test(text));
   });
 
   it("the three steps of docs/guides/rotation.md replace the CA of a running cluster without an outage", async () => {
