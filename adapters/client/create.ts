@@ -130,7 +130,7 @@ export function createClientParts(options: TransportOptions, { onChange, platfor
   // The shutdown ends only the user's watches. A lock's watch must last as long as its work.
   const tracked: Transport = {
     ...withDefaults(withAccessCheck(transport), options),
-    renewsToken: typeof options.token === "function",
+    renews: typeof options.token === "function",
     trackWatch: (end) => addParticipant(lifecycle, { end }),
   };
   const close = () => closeClient(lifecycle);

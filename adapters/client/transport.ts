@@ -16,7 +16,7 @@ export interface Transport {
   /** Has the shutdown call `end`. Returns a function that cancels that. */
   trackWatch?(end: () => void): () => void;
   /** A watch that has had an answer retries after a denial, because a new token may follow. */
-  readonly renewsToken?: boolean;
+  readonly renews?: boolean;
   /** Sends one request to one agent. */
   sendTo<Body>(address: string, path: string, options: ApiRequest): Promise<ApiResponse<Body>>;
   /** Tries each agent at most once, beginning with the one that is in use. */

@@ -59,7 +59,7 @@ export function watch<Body, State>(
     let lastJson = "";
     // A token that is wrong from the start is a mistake, which the caller should learn at once.
     const pollUntilAnswered = () =>
-      retryUntilAborted(transport, signal, () => transport.failOver(poll), lastJson !== "" && transport.renewsToken);
+      retryUntilAborted(transport, signal, () => transport.failOver(poll), lastJson !== "" && transport.renews);
     for (;;) {
       const interval = pause(intervalMin, signal);
       const body = await runDetached(pollUntilAnswered);

@@ -48,7 +48,7 @@ export function watchEndpoint(context: WatchContext, service: string, options?: 
 
   function onError(error: unknown): undefined {
     if (!(error instanceof ConsulError) || error.code === "closed") throw error;
-    const awaitsToken = hasYielded && transport.renewsToken && error.code === "permission-denied";
+    const awaitsToken = hasYielded && transport.renews && error.code === "permission-denied";
     if (isRejection(error) && !awaitsToken) throw error;
     if (error.code !== lastError) transport.report(error);
     lastError = error.code;
