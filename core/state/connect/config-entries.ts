@@ -112,6 +112,12 @@ export function canonicalEntryName(kind: EntryKind, name: string): string {
   throw rejected(`invalid name (${goQuote(name)}), only "global" is supported`);
 }
 
+/** The body of a write. Consul refuses a Name in the entry of the kind mesh. */
+export function withoutImpliedName(entry: ConfigEntry): JsonObject {
+  const { Name: _, ...nameless } = entry;
+  return (entry.Kind === "mesh" ? nameless : entry) as JsonObject;
+}
+
 /**
  * A secondary datacenter of Consul replicates an entry when this hash changes. Consul computes a
  * different hash for the same entry.

@@ -7,6 +7,7 @@ import { indentJson, jsonInInsertionOrder } from "../../../core/formats/go/json-
 import type { KeyPositions } from "../../../core/formats/go/source-errors.ts";
 import type { QueryParameters } from "../../../core/formats/go/url.ts";
 import { parseHcl } from "../../../core/formats/hcl/hcl.ts";
+import { withoutImpliedName } from "../../../core/state/connect/config-entries.ts";
 import { decodeEntry } from "../../../core/state/connect/entry-decode.ts";
 import { openApi, parseJsonBody } from "../api/api.ts";
 import { allSharedFlags } from "../client-flags.ts";
@@ -118,7 +119,7 @@ async function readEntry(context: CliContext, file: string): Promise<{ readonly 
     failure: "Failed to decode config entry input",
     parse: (text) => decodeEntry(parseHcl(text, positions), "user", positions),
   });
-  return { entry, path: `${entry.Kind}/${entry.Name}` };
+  return { entry: withoutImpliedName(entry), path: `${entry.Kind}/${entry.Name}` };
 }
 
 /**
