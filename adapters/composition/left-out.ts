@@ -13,6 +13,7 @@ export type Feature = (typeof features)[number];
 
 export const features = [
   "acl",
+  "apply",
   "audit",
   "auto-join",
   "connect",

@@ -41,11 +41,21 @@ export interface Files {
   readLink?(path: string): Promise<string | undefined>;
   /** The names in the directory, sorted by bytes. */
   readDirectory(path: string): Promise<readonly string[]>;
+  /**
+   * @unstable Like `readDirectory`, with the content of each file. It follows no link inside the
+   * directory. It is far faster than `readFile` for many files, but blocks, so it is for commands.
+   */
+  readDirectoryFiles?(path: string, isWanted: (name: string) => boolean): Promise<readonly DirectoryEntry[]>;
   /** Creates a directory and its missing parents durably. Does nothing if it already exists. */
   makeDirectory(path: string): Promise<void>;
   /** Appends to a file. A missing file is created with `mode`, by default 0600. */
   appendFile(path: string, content: Bytes, mode?: number): Promise<void>;
 }
+
+/** A name in a directory. A symbolic link is of the kind "other". */
+export type DirectoryEntry =
+  | { readonly name: string; readonly kind: "file"; readonly content: Bytes }
+  | { readonly name: string; readonly kind: "directory" | "other" };
 
 export interface FileStat {
   readonly kind: "file" | "directory" | "other";

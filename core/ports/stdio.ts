@@ -6,6 +6,8 @@ export interface Stdio {
   stdout(text: string | Bytes): void;
   /** Writes to standard error without adding a newline. It blocks as `stdout` does. */
   stderr(text: string): void;
+  /** @unstable Whether standard error is a terminal that can redraw a line. */
+  isStderrTerminal?(): boolean;
   /**
    * Makes `stdout` and `stderr` non-blocking, for a process that must keep running even if nobody
    * reads its output. Callers must then write whole lines. Lines are buffered in memory up to a

@@ -21,14 +21,6 @@ export interface AclRecordDependencies {
   readonly crypto: Crypto;
 }
 
-/** The names that users may give to records. */
-export const namePatterns = {
-  /** Consul allows one "/" since 1.16. */
-  Policy: /^(?=.{1,128}$)[\w-]+(?:\/[\w-]*)?$/,
-  Role: /^[\w-]{1,256}$/,
-  "Auth Method": /^[\w-]{1,128}$/,
-} as const;
-
 /** The IDs of built-in records begin like this. */
 export const reservedIdPrefix = "00000000-0000-0000-0000-0000000000";
 

@@ -38,7 +38,10 @@ export const sections: readonly { readonly title: string; readonly commands: rea
       "troubleshoot",
     ],
   },
-  { title: "Services and data", commands: ["catalog", "services", "checks", "kv", "lock", "watch", "event", "exec"] },
+  {
+    title: "Services and data",
+    commands: ["catalog", "services", "checks", "kv", "apply", "dump", "lock", "watch", "event", "exec"],
+  },
   { title: "Connect", commands: ["connect", "intention", "config", "peering", "resource"] },
   { title: "Security", commands: ["acl", "login", "logout", "keygen", "keyring", "tls"] },
   { title: "Other", commands: ["plugin", "build", "version", "help"] },
@@ -53,6 +56,7 @@ function verbsOf<Verb extends string>(module: () => Promise<{ readonly commands:
 }
 
 const advice = verbsOf(() => import("./commands/acl-advice.ts"));
+const apply = verbsOf(() => import("./commands/apply.ts"));
 const authMethod = verbsOf(() => import("./commands/acl-auth-method.ts"));
 const autopilot = verbsOf(() => import("./commands/operator-autopilot.ts"));
 const bindingRule = verbsOf(() => import("./commands/acl-binding-rule.ts"));
@@ -120,6 +124,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
     () => load(import("./commands/acl-translate-rules.ts")),
   ],
   ["agent", "Run an agent, server or client", () => load(import("./commands/agent.ts"))],
+  ["apply", "Make the cluster match a directory", apply("apply")],
   ["build", "Build an executable with your own plugins", () => load(import("./commands/build.ts"))],
   ["catalog", "Nodes, services and datacenters the servers know", "group"],
   ["catalog datacenters", "List datacenters", catalog("datacenters")],
@@ -144,6 +149,7 @@ const rows: readonly (readonly [path: string, synopsis: string, does: Entry["doe
   ["debug", "Record logs, metrics and profiles for debugging", () => load(import("./commands/debug.ts"))],
   ["discover", "Print the addresses that a provider finds", () => load(import("./commands/discover.ts"))],
   ["doctor", "Diagnose problems with the cluster or a service", () => load(import("./commands/doctor.ts"))],
+  ["dump", "Write a directory that apply reads", apply("dump")],
   ["event", "Fire an event", () => load(import("./commands/event.ts"))],
   ["exec", "Run a command on many nodes", () => load(import("./commands/exec.ts"))],
   ["force-leave", "Mark a failed member as left", () => load(import("./commands/force-leave.ts"))],

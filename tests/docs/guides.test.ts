@@ -7,6 +7,7 @@ import { waitFor } from "../support/wait-limit.ts";
 
 const guides = [
   "acl",
+  "apply",
   "audit-log",
   "auto-join",
   "backup",

@@ -126,7 +126,10 @@ describe("the option without", () => {
     await using minimal = await createAgent({ without: features });
     const featuresOf = (agent: typeof complete) => features.filter((name) => agent.plugins().some((each) => each.name === name));
 
-    assert.deepEqual(featuresOf(complete), features);
+    assert.deepEqual(
+      featuresOf(complete),
+      features.filter((name) => name !== "apply"),
+    );
     assert.deepEqual(featuresOf(minimal), []);
     assert.equal(minimal.dns, undefined);
     assert.equal((await fetch(`${minimal.url}/v1/query`)).status, 501);
@@ -147,7 +150,7 @@ describe("the option without", () => {
   });
 
   it("createAgent rejects an unknown feature, and lists the valid ones", async () => {
-    const message = /Cannot leave out "dsn". The optional features are: acl, audit,/;
+    const message = /Cannot leave out "dsn". The optional features are: acl, apply, audit,/;
     await assert.rejects(createAgent({ without: ["dsn" as "dns"] }), { code: "config-invalid", message });
   });
 

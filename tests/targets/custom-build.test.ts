@@ -279,6 +279,7 @@ describe("`consul build` in a project", () => {
         "SnapshotSchedule.LeaderStatus",
         "DescribeInstances",
         "a replica is read-only",
+        "-prune would delete it",
       ])
         assert.deepEqual(
           files.map((file) => file.includes(text)),

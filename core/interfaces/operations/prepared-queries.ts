@@ -93,6 +93,12 @@ function commandFor(mode: string, query: PreparedQuery, crypto: Crypto): Connect
   else if (query.id !== "") throw rejected("ID must be empty when creating a new prepared query");
   if (mode === "delete") return { kind: "preparedQueryDelete", id: query.id };
   if (mode !== "create" && mode !== "update") throw rejected(`Unknown prepared query operation: ${mode}`);
+  validatePreparedQuery(mode, query);
+  return { kind: "preparedQueryPut", mode, query: { ...query, id: query.id || uuid(crypto) } };
+}
+
+/** Throws `rejected` with Consul's text. */
+export function validatePreparedQuery(mode: "create" | "update", query: PreparedQuery): void {
   const error = validateQuery(mode, query);
   if (error !== undefined) throw rejected(`Invalid prepared query: ${error}`);
   try {
@@ -100,7 +106,6 @@ function commandFor(mode: string, query: PreparedQuery, crypto: Crypto): Connect
   } catch (error) {
     throw error instanceof AgentError ? rejected(`failed compiling template: ${error.message}`) : error;
   }
-  return { kind: "preparedQueryPut", mode, query: { ...query, id: query.id || uuid(crypto) } };
 }
 
 function validateQuery(mode: "create" | "update", query: PreparedQuery): string | undefined {

@@ -77,6 +77,24 @@ export function* checkNewRules(text: string, syntax: Syntax = "current"): Steps<
   });
 }
 
+interface IgnoredWord {
+  readonly word: string;
+  readonly position: SourcePosition;
+  /** The words that would count in its place. */
+  readonly expected: readonly string[];
+}
+
+/** Finds a word that servers would ignore, such as a misspelled one. Throws `rejected`. */
+export function* findIgnoredWord(text: string): Steps<IgnoredWord | undefined> {
+  const { bodies } = yield* decodeRules(text, "current");
+  for (const body of bodies) {
+    const ignored = body.unreadWord();
+    if (ignored !== undefined) return ignored;
+    yield;
+  }
+  return undefined;
+}
+
 /** Resources of later versions. Nothing here asks for them, so a `deny` loses nothing. */
 const unsupportedResources: ReadonlySet<string> = new Set(["identity", "identity_prefix"]);
 
@@ -163,6 +181,10 @@ type Unquote = (token: HclToken) => string;
 class Body {
   /** By their first key in lower case, and without that key. Reading removes them. */
   readonly #items = new Map<string, HclItem[]>();
+  /** Where each of these keys is written first. */
+  readonly #keyPositions = new Map<string, SourcePosition>();
+  /** The words that were looked for. */
+  readonly #expected: string[] = [];
   /** Where the value of each field that was read is. */
   readonly #positions = new Map<string, SourcePosition>();
   readonly #unquote: Unquote;
@@ -178,6 +200,7 @@ class Body {
     yield* visitAll(items, ({ keys, value }) => {
       const field = body.#textOf(keys[0] as HclToken).toLowerCase();
       const same = body.#items.get(field) ?? [];
+      if (same.length === 0) body.#keyPositions.set(field, keys[0] as HclToken);
       same.push({ keys: keys.slice(1), value });
       body.#items.set(field, same);
     });
@@ -225,6 +248,12 @@ class Body {
     return blocks;
   }
 
+  unreadWord(): IgnoredWord | undefined {
+    const word = this.#items.keys().find((each) => !unsupportedResources.has(each));
+    if (word === undefined) return undefined;
+    return { word, position: this.#keyPositions.get(word) as SourcePosition, expected: this.#expected };
+  }
+
   /** A word that nobody has read, and that holds a "deny". */
   unreadDenial(): string | undefined {
     for (const [word, items] of this.#items)
@@ -241,6 +270,7 @@ class Body {
   #take(word: string): readonly HclItem[] {
     const items = this.#items.get(word) ?? [];
     this.#items.delete(word);
+    this.#expected.push(word);
     return items;
   }
 

@@ -51,7 +51,7 @@ export function parseEntry(json: Json): ConfigEntry {
 
 /** Returns the entry as it is stored. Throws `rejected`. */
 export function normalizeAndValidateEntry(decoded: ConfigEntry): ConfigEntry {
-  const entry = normalised(decoded);
+  const entry = normalizeEntry(decoded);
   const [message] = validateEntry(entry);
   if (message !== undefined) throw rejected(message);
   return entry;
@@ -67,7 +67,8 @@ export function hasStoredEntryShape(entry: unknown): boolean {
   return holders.every(({ Services = [] }) => Services.every(({ Name }) => Name !== undefined));
 }
 
-function normalised(entry: ConfigEntry): ConfigEntry {
+/** Fills in defaults, and corrects the case of values. Checks only the name of a global entry. */
+export function normalizeEntry(entry: ConfigEntry): ConfigEntry {
   if (entry.Kind === "service-defaults") return normalisedDefaults(entry);
   if (entry.Kind === "jwt-provider") return { ClockSkewSeconds: clockSkewSecondsDefault, ...entry };
   if (entry.Kind === "service-intentions" && entry.Sources) return { ...entry, Sources: entry.Sources.map(normalisedSource) };

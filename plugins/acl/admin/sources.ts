@@ -3,7 +3,7 @@
 import { rejected } from "../../../core/base/errors/errors.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
 import { aclLinksMax } from "../../../core/scheduling/limits/work-limits.ts";
-import { templates } from "../../../core/state/acl/templates.ts";
+import { isIdentityName, validateTemplatedPolicy } from "../../../core/state/acl/names.ts";
 import type { PolicyOrRoleLink, RuleSources } from "../../../core/state/catalog/model/acl-records.ts";
 import { validateLookupId } from "../../../core/state/catalog/model/uuid.ts";
 import { type AclRecordDependencies, findByName, findRecord } from "../records.ts";
@@ -87,26 +87,4 @@ function merged(identities: RuleSources["serviceIdentities"]): RuleSources["serv
     const lists = (byService.get(service) ?? []).map(({ datacenters }) => datacenters);
     return { service, datacenters: lists.some((list) => list.length === 0) ? [] : [...new Set(lists.flat())].sort() };
   });
-}
-
-/** True if a service identity, a node identity or a template may have this name. */
-export function isIdentityName(name: string): boolean {
-  return /^[a-z0-9](?:[a-z0-9_-]{0,254}[a-z0-9])?$/.test(name);
-}
-
-/** The reason why a templated policy cannot be used; undefined if it can. */
-export function validateTemplatedPolicy({
-  template,
-  name,
-}: {
-  readonly template: string;
-  readonly name: string;
-}): string | undefined {
-  const found = templates.get(template);
-  if (found === undefined) {
-    return `no such ACL templated policy with Name ${goQuote(template)}; use one of ${[...templates.keys()].join(", ")}`;
-  }
-  if (!found.takesName || isIdentityName(name)) return undefined;
-  const error = `${goQuote(name)} is an invalid name. Only lowercase alphanumeric characters, '-' and '_' are allowed`;
-  return `validation error for templated policy ${goQuote(template)}: ${name === "" ? "name is required" : error}`;
 }

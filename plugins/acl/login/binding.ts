@@ -8,10 +8,9 @@ import { goQuote } from "../../../core/formats/go/text.ts";
 import { AgentError, messageOf, type Steps } from "../../../core/interfaces/plugin/mod.ts";
 import { filterBudget } from "../../../core/scheduling/limits/step-budget.ts";
 import { filterInSteps } from "../../../core/scheduling/limits/steps.ts";
+import { isIdentityName, namePatterns, validateTemplatedPolicy } from "../../../core/state/acl/names.ts";
 import { compileFilter, filterErrorPrefix, type Predicate } from "../../../core/state/catalog/filter/filter.ts";
 import type { PolicyOrRoleLink, RuleSources, UnindexedAclRecord } from "../../../core/state/catalog/model/acl-records.ts";
-import { isIdentityName, validateTemplatedPolicy } from "../admin/sources.ts";
-import { namePatterns } from "../records.ts";
 import { type AuthMethodValidator, type IdentityAttributes, throwRejected } from "./validator.ts";
 
 export type BindingRule = Omit<UnindexedAclRecord<"bindingRules">, "id" | "description">;

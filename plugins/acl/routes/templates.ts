@@ -1,13 +1,13 @@
 /** /v1/acl/templated-policies and /v1/acl/templated-policy/, which Consul has since 1.17. */
 
 import { string, struct } from "../../../core/formats/go/json-decode.ts";
+import { validateTemplatedPolicy } from "../../../core/state/acl/names.ts";
 import { type Template, templates } from "../../../core/state/acl/templates.ts";
 import { asString, readBody } from "../../http/bodies.ts";
 import type { ApiContext } from "../../http/context.ts";
 import { isPretty } from "../../http/query.ts";
 import { HttpError, jsonReply } from "../../http/reply.ts";
 import type { HttpRequest, Method, Route } from "../../http/route.ts";
-import { validateTemplatedPolicy } from "../admin/sources.ts";
 import { rulesText } from "../explain.ts";
 
 const variables = struct("structs.ACLTemplatedPolicyVariables", { Name: string });

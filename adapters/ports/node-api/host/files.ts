@@ -1,7 +1,7 @@
-import type { PathLike } from "node:fs";
-import { type ByteContent, type Bytes, piecesOf } from "../../../../core/base/bytes.ts";
+import type { Dirent, PathLike } from "node:fs";
+import { type ByteContent, type Bytes, compareAsUtf8, piecesOf } from "../../../../core/base/bytes.ts";
 import { AgentError } from "../../../../core/base/errors/errors.ts";
-import type { FileStat, Files } from "../../../../core/ports/files.ts";
+import type { DirectoryEntry, FileStat, Files } from "../../../../core/ports/files.ts";
 import { denoFiles } from "../storage/deno-files.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { errnoOf, goErrorText } from "../system/go-errors.ts";
@@ -33,6 +33,8 @@ export function createFiles(resourceExhaustion: ExhaustionRetrier): Files {
       inGoWords("rename", from, () => rename(from, to)).then(() => inGoWords("sync", to, () => syncName(to))),
     stat: (path) => inGoWords("stat", path, () => stat(path)),
     readDirectory: (path) => inGoWords("open", path, async () => sortedByBytes(await fs().promises.readdir(path))),
+    readDirectoryFiles: (path, isWanted) =>
+      inGoWords("open", path, () => withSafeTarget(path, async (safe) => readDirectoryFiles(safe, isWanted), { blocks: true })),
     makeDirectory: (path) =>
       inGoWords("mkdir", path, async () => {
         const { makeMissingDirectories, nodeFileSystem } = await import("../storage/file-system.ts");
@@ -72,6 +74,30 @@ function open(path: string, flags: string, mode?: number) {
 
 async function readFile(path: string): Promise<Bytes> {
   return plain(await fs().promises.readFile(path));
+}
+
+function readDirectoryFiles(path: string, isWanted: (name: string) => boolean): readonly DirectoryEntry[] {
+  const entries = new Map(
+    fs()
+      .readdirSync(path, { withFileTypes: true })
+      .map((entry) => [entry.name, entry]),
+  );
+  return sortedByBytes([...entries.keys()].filter(isWanted)).map((name): DirectoryEntry => {
+    const entry = entries.get(name) as Dirent;
+    if (entry.isFile()) return { name, kind: "file", content: readWithoutFollowing(`${path}/${name}`) };
+    return { name, kind: entry.isDirectory() ? "directory" : "other" };
+  });
+}
+
+/** The name may have become a link or a pipe since it was listed. Windows has neither flag. */
+function readWithoutFollowing(path: string): Bytes {
+  const { O_RDONLY, O_NOFOLLOW = 0, O_NONBLOCK = 0 } = fs().constants;
+  const descriptor = fs().openSync(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+  try {
+    return plain(fs().readFileSync(descriptor));
+  } finally {
+    fs().closeSync(descriptor);
+  }
 }
 
 const filePieceBytes = 256 * 1024;
@@ -160,7 +186,7 @@ async function wordedLikeGo<Result>(verb: string, path: PathLike, act: () => Pro
 }
 
 function sortedByBytes(names: string[]): string[] {
-  return names.sort((left, right) => Buffer.compare(Buffer.from(left), Buffer.from(right)));
+  return names.sort(compareAsUtf8);
 }
 
 function plain(buffer: Uint8Array): Bytes {

@@ -10,6 +10,7 @@ import { type OutputDescriptor, type OutputSinkOptions, openOutputSink } from ".
 import { closeTerminalsAtExit } from "./terminal.mjs";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
+const tty = lazyBuiltin<typeof import("node:tty")>("node:tty");
 
 /** `exit` is here because it depends on what became of the output. */
 export function createStdio(clock: Clock, options: OutputSinkOptions): Stdio & Pick<OwnProcess, "exit"> {
@@ -23,6 +24,7 @@ export function createStdio(clock: Clock, options: OutputSinkOptions): Stdio & P
   return {
     stdout: (written) => write(1, written),
     stderr: (written) => write(2, written),
+    isStderrTerminal: () => process.env["TERM"] !== "dumb" && tty().isatty(2),
     outputInBackground(missing) {
       if (background !== undefined) return;
       const open = (descriptor: OutputDescriptor): BackgroundOutput =>

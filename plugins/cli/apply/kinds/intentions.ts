@@ -1,0 +1,77 @@
+/** Intentions, as read by `consul intention create -file`. A name is "SOURCE => DESTINATION". */
+
+import { withoutEmpty } from "../../../../core/base/objects/json.ts";
+import { foldCase } from "../../../../core/base/text/names.ts";
+import type { JsonObject } from "../../../../core/base/types/json.ts";
+import { anything, map, type Shape, struct, text } from "../../../../core/formats/schema/schema.ts";
+import type { ConfigEntry } from "../../../../core/state/connect/config-entries.ts";
+import { normalizeAndValidateEntry, normalizeEntry } from "../../../../core/state/connect/entry-rules.ts";
+import { l7IntentionShape } from "../../../../core/state/connect/entry-schema.ts";
+import { type IntentionsEntry, intentionsKind } from "../../../../core/state/connect/service-intentions.ts";
+import { textOf } from "../../api/fields.ts";
+import { createIntention, intentionEndpoint, intentionFrom, intentionsPath } from "../../api/intentions.ts";
+import type { Kind, Resource } from "../resource.ts";
+import { decodeDefinition, decodeRecord, definitionsIn, jsonBody, listRecords, oneByOne } from "./definitions.ts";
+
+const setByServers = { ID: text, SourceType: text, Precedence: anything, CreatedAt: text, UpdatedAt: text };
+const shape = struct({
+  SourceName: text,
+  SourceNS: text,
+  DestinationName: text,
+  DestinationNS: text,
+  Action: text,
+  Permissions: l7IntentionShape.fields["Permissions"] as Shape,
+  Description: text,
+  Meta: map(text),
+  ...setByServers,
+});
+
+const arrow = " => ";
+
+export const intentions: Kind = {
+  noun: "intention",
+  ...definitionsIn("intentions", ({ text }) => resourceOf(decodeDefinition(shape, text))),
+
+  validate({ fields }) {
+    if (!fields["SourceName"] || !fields["DestinationName"])
+      throw new Error("an intention needs a SourceName and a DestinationName");
+    if (fields["SourceNS"] || fields["DestinationNS"]) throw new Error("namespaces are a feature of Consul Enterprise");
+    normalizeAndValidateEntry(asEntry(fields));
+  },
+
+  async read(api, scope) {
+    const { records, isFiltered } = await listRecords(api, intentionsPath);
+    // A dump has those without an ID as config entries. Only these can name a source in a peer.
+    const wanted = records.filter((record) => (scope === undefined ? record["ID"] : !record["SourcePeer"]));
+    const resources = wanted.map((record) => ({ ...resourceOf(decodeRecord(shape, record)), apiId: textOf(record["ID"]) }));
+    return { resources, isFiltered };
+  },
+
+  permission: (name, action) => ({ resource: "intention", action, name: name.split(arrow).at(-1) ?? "" }),
+
+  write: oneByOne((api, { before, after }) => {
+    const { fields } = (after ?? before) as Resource;
+    const intention = intentionFrom(fields);
+    // Only an intention without an ID can have permissions.
+    const hasPermissions = after?.fields["Permissions"] !== undefined;
+    const endpoint = intentionEndpoint({ ...intention, id: hasPermissions ? "" : (before?.apiId ?? "") });
+
+    if (after === undefined) return api.delete(...endpoint);
+    if (before === undefined && !hasPermissions) return createIntention(api, intention, jsonBody(fields));
+    return api.put(...endpoint, jsonBody(fields));
+  }),
+};
+
+function resourceOf(decoded: JsonObject): Resource {
+  const given = Object.fromEntries(Object.entries(decoded).filter(([name]) => !(name in setByServers)));
+  const [source] = (normalizeEntry(asEntry(given)) as IntentionsEntry).Sources ?? [];
+  const fields = withoutEmpty({ ...given, Permissions: source?.Permissions ?? [] });
+
+  const destination = foldCase(textOf(fields["DestinationName"]));
+  return { name: foldCase(textOf(fields["SourceName"])) + arrow + destination, fields, destination };
+}
+
+/** The rules for config entries also check and normalize a single intention. */
+export function asEntry({ SourceName = "", DestinationName = "", Meta = {}, ...others }: JsonObject): ConfigEntry {
+  return { Kind: intentionsKind, Name: DestinationName, Meta, Sources: [{ Name: SourceName, ...others }] } as ConfigEntry;
+}

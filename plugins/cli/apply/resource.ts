@@ -1,0 +1,109 @@
+/** The things that a directory defines, and what `apply` and `dump` know about each kind. */
+
+import { type Bytes, emptyBytes, equalBytes } from "../../../core/base/bytes.ts";
+import { deepEqual } from "../../../core/base/objects/deep-equal.ts";
+import type { JsonObject, StringMap } from "../../../core/base/types/json.ts";
+import type { Permission } from "../../../core/state/acl/authorizer.ts";
+import type { Api } from "../api/api.ts";
+
+/** It is normalized: a file and the cluster give equal data if they mean the same. */
+export interface Resource {
+  /** Unique within its kind. */
+  readonly name: string;
+  /** They may be printed, because each secret is replaced with "<hidden>". */
+  readonly fields: JsonObject;
+  /** The value of a key, or the rules of a policy. */
+  readonly body?: Bytes;
+  /** The secrets that are known, by the name of their field. */
+  readonly secrets?: StringMap;
+  /** The IDs of the resources that must exist for this one. */
+  readonly needs?: readonly string[];
+  /** Set for intentions and for their config entries, which are two views of the same data. */
+  readonly destination?: string;
+}
+
+export interface DefinedResource extends Resource {
+  readonly kind: Kind;
+  readonly file: string;
+}
+
+export interface StoredResource extends Resource {
+  /** What the API calls it, if that is not its name. */
+  readonly apiId?: string;
+  /** Its ModifyIndex, if the API has check-and-set for it. */
+  readonly index?: number;
+  readonly isLocked?: boolean;
+}
+
+export interface Change {
+  readonly action: "create" | "update" | "delete";
+  readonly kind: Kind;
+  readonly name: string;
+  readonly before?: StoredResource | undefined;
+  readonly after?: DefinedResource | undefined;
+}
+
+/** Contents by their path below the directory, which has "/" as its separator. */
+export type FileTree = ReadonlyMap<string, Bytes>;
+
+/** The names that a run is about. */
+export interface Scope {
+  readonly defined: ReadonlySet<string>;
+  readonly owned: ReadonlySet<string>;
+  /** Both, and those that other resources need. */
+  readonly all: ReadonlySet<string>;
+}
+
+export interface Listing {
+  readonly resources: readonly StoredResource[];
+  /** True if ACLs have hidden some. */
+  readonly isFiltered: boolean;
+}
+
+interface Run {
+  readonly allChanges: readonly Change[];
+  readonly isDryRun: boolean;
+}
+
+export interface Kind {
+  /** One word, such as "auth-method". Ownership records contain it. */
+  readonly noun: string;
+  /** The names in the directory that hold this kind. */
+  readonly paths: readonly string[];
+  /** Throws if the file cannot be read. */
+  parse(path: string, files: FileTree): readonly Resource[];
+  /** Throws if the resource should not be written. What a cluster has already is exempt. */
+  validate?(resource: Resource): void;
+  /** Reads at least the resources in `scope`, or else all that belong in a dump. */
+  read(api: Api, scope?: Scope): Promise<Listing>;
+  /** Undefined if everybody may. */
+  permission(name: string, action: "read" | "write"): Permission | undefined;
+  /** Writes nothing. Rejects if one of these changes would fail. */
+  check?(api: Api, changes: readonly Change[], run: Run): Promise<void>;
+  /** Stops at the first failure. `onWritten` gets the number of further changes that were made. */
+  write(api: Api, changes: readonly Change[], onWritten: (count: number) => void): Promise<void>;
+  /** The reverse of `parse`. */
+  toFiles(resources: readonly Resource[]): FileTree;
+}
+
+/** Such as "key shop/limit". */
+export function idOf({ noun }: Pick<Kind, "noun">, name: string): string {
+  return `${noun} ${name}`;
+}
+
+/** The names of those IDs that are of this kind. */
+export function namesOf(kind: Kind, ids: Iterable<string>): ReadonlySet<string> {
+  const prefix = idOf(kind, "");
+  const own = Iterator.from(ids).filter((id) => id.startsWith(prefix));
+  return new Set(own.map((id) => id.slice(prefix.length)));
+}
+
+export function isSameResource(left: Resource, right: Resource): boolean {
+  const hasSameBody = equalBytes(left.body ?? emptyBytes, right.body ?? emptyBytes);
+  return hasSameBody && deepEqual(left.fields, right.fields) && changedSecrets(left, right).length === 0;
+}
+
+/** The names of the secrets that both know, and that differ. */
+export function changedSecrets({ secrets: left = {} }: Resource, { secrets: right = {} }: Resource): readonly string[] {
+  return Object.keys(left).filter((name) => name in right && left[name] !== right[name]);
+}

@@ -1,0 +1,139 @@
+/** Runs `consul apply` and `consul dump` inside the test's process, on real files. */
+import { generateKeyPairSync } from "node:crypto";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { createRuntime } from "../../adapters/runtimes/node/runtime.ts";
+import { runCommandLine } from "../../plugins/cli/command-line.ts";
+import type { CliContext } from "../../plugins/cli/context.ts";
+import { assert } from "./harness.ts";
+import { temporaryFolder } from "./program.ts";
+
+/** An object is written as JSON, and null removes the file. */
+export type FileChanges = Readonly<Record<string, string | Uint8Array | object | null>>;
+
+export function editFiles(directory: string, files: FileChanges): void {
+  for (const [name, content] of Object.entries(files)) {
+    const path = join(directory, name);
+    mkdirSync(dirname(path), { recursive: true });
+    if (content === null) rmSync(path, { recursive: true });
+    else writeFileSync(path, typeof content === "string" || content instanceof Uint8Array ? content : JSON.stringify(content));
+  }
+}
+
+export function directoryWith(owner: string, files: FileChanges): string {
+  const directory = temporaryFolder();
+  editFiles(directory, { "apply.hcl": `name = "${owner}"`, ...files });
+  return directory;
+}
+
+export interface Outcome {
+  readonly code: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+export type Consul = (...argv: readonly string[]) => Promise<Outcome>;
+
+const runtime = createRuntime();
+
+interface CommandOptions {
+  readonly isTerminal?: boolean;
+  /** Runs before each request. If it throws, the request is not sent. */
+  readonly beforeRequest?: (request: { readonly method: string; readonly url: string }) => Promise<void> | void;
+}
+
+export function consulAt(address: string, token: string, { isTerminal = false, beforeRequest }: CommandOptions = {}): Consul {
+  const request: typeof runtime.httpClient.request = async (request) => {
+    await beforeRequest?.(request);
+    return runtime.httpClient.request(request);
+  };
+
+  return async (...argv) => {
+    let stdout = "";
+    let stderr = "";
+    const host = {
+      ...runtime.host,
+      env: { CONSUL_HTTP_ADDR: address, CONSUL_HTTP_TOKEN: token },
+      stdout: (written: string | Uint8Array) =>
+        (stdout += typeof written === "string" ? written : new TextDecoder().decode(written)),
+      stderr: (written: string) => (stderr += written),
+      isStderrTerminal: () => isTerminal,
+    };
+    const code = await runCommandLine({ ...runtime, argv, host, httpClient: { request } } as unknown as CliContext);
+    return { code, stdout, stderr };
+  };
+}
+
+/** The last line of a command that must succeed. */
+export async function summaryOf(running: Promise<Outcome>): Promise<string | undefined> {
+  const { code, stdout, stderr } = await running;
+  assert.deepEqual([code, stderr], [0, ""], stdout + stderr);
+  return stdout.trimEnd().split("\n").at(-1);
+}
+
+export const signingKeys = generateKeyPairSync("ec", { namedCurve: "P-256" });
+export const jwtConfig = {
+  JWTValidationPubKeys: [signingKeys.publicKey.export({ type: "spki", format: "pem" })],
+  JWTSupportedAlgs: ["ES256"],
+  ClaimMappings: { branch: "branch" },
+};
+
+/** Each kind, spelled so that servers reorder it, change its case, or add defaults. */
+const everyKind: FileChanges = {
+  "kv/all/limit": "100",
+  "kv/all/binary": new Uint8Array([0, 255, 13, 10]),
+  "kv/all/empty": "",
+  "kv/all/large": "x".repeat(450_000),
+  "kv.json": `[{"key": "all", "value": "YQ=="}, {"key": "all/"}, {"key": "all//a"}, {"key": "all/./a"}, {"key": "all/con"},
+    {"key": "all/LIMIT"}, {"key": "all/.env"}, {"key": "all/a:b"}, {"key": "all/flags", "flags": 18446744073709551615}]`,
+  "policies/All-Read.hcl": 'key_prefix "all/" {\r\n  policy = "read"\r\n}\r\n',
+  "policies/All-Read.meta.json": { Description: "Reads", Datacenters: ["dc2", "dc1"] },
+  "policies/web.json": { service: { web: { policy: "write" } } },
+  "roles/all.hcl": `policies = [{ name = "web" }, { name = "All-Read" }]
+    service_identities = [{ datacenters = ["dc2", "dc1"], service_name = "web" }, { service_name = "api" }]`,
+  "auth-methods/all.json": { Type: "jwt", MaxTokenTTL: "60m", Config: { ...jwtConfig, BoundAudiences: [] } },
+  "binding-rules/main.json": { AuthMethod: "all", BindType: "role", BindName: "all", Selector: "value.branch == main" },
+  "binding-rules/next.json": { AuthMethod: "all", BindType: "role", BindName: "all", Selector: "value.branch == next" },
+  "config-entries/defaults.hcl": 'kind = "service-defaults"\nname = "web"\nprotocol = "HTTP"',
+  "config-entries/resolver.json": { Kind: "service-resolver", Name: "web", ConnectTimeout: "90s", Subsets: { v2: {}, v1: {} } },
+  "config-entries/a-router.json": {
+    Kind: "service-router",
+    Name: "web",
+    Routes: [{ Match: { HTTP: { PathPrefix: "/a", Methods: ["get"] } }, Destination: { ServiceSubset: "v1" } }],
+  },
+  "intentions/web.json": { SourceName: "web", DestinationName: "db", Action: "allow", Meta: { team: "shop" } },
+  "queries/web.json": { Service: { Service: "web", Tags: [], Failover: { NearestN: 2 } }, DNS: { TTL: "10s" } },
+};
+const everyKindCount = 24;
+
+/** Applies {@link everyKind}, dumps it, changes it, and prunes it. */
+export async function checkLifecycle(consul: Consul): Promise<void> {
+  const directory = directoryWith("all", everyKind);
+  assert.equal(await summaryOf(consul("apply", directory)), `Applied: ${everyKindCount} created, 0 updated, 0 deleted.`);
+  assert.equal(await summaryOf(consul("apply", "-dry-run", directory)), "No changes.");
+
+  const dump = join(temporaryFolder(), "dump");
+  await summaryOf(consul("dump", dump));
+  assert.equal(await summaryOf(consul("apply", "-dry-run", dump)), "No changes.");
+
+  // The router must stop using the subset before the resolver drops it.
+  editFiles(directory, {
+    "config-entries/resolver.json": { Kind: "service-resolver", Name: "web", Subsets: { v2: {} } },
+    "config-entries/a-router.json": { Kind: "service-router", Name: "web", Routes: [{ Destination: { ServiceSubset: "v2" } }] },
+    "binding-rules/next.json": { AuthMethod: "all", BindType: "role", BindName: "all", Selector: "value.branch == beta" },
+    "auth-methods/all.json": { Type: "jwt", Config: jwtConfig },
+    "policies/All-Read.meta.json": null,
+    "roles/all.hcl": 'policies = [{ name = "web" }]',
+    "intentions/web.json": { SourceName: "web", DestinationName: "db", Action: "deny" },
+    "queries/web.json": { Service: { Service: "api" } },
+  });
+  assert.equal(await summaryOf(consul("apply", directory)), "Applied: 0 created, 8 updated, 0 deleted.");
+  assert.equal(await summaryOf(consul("apply", directory)), "No changes.");
+
+  const almostEmpty = directoryWith("all", { "kv/all/limit": "100" });
+  const pruned = `Applied: 0 created, 0 updated, ${everyKindCount - 1} deleted.`;
+  assert.equal(await summaryOf(consul("apply", "-prune", almostEmpty)), pruned);
+
+  assert.equal(await summaryOf(consul("apply", dump)), `Applied: ${everyKindCount - 1} created, 0 updated, 0 deleted.`);
+  assert.equal(await summaryOf(consul("apply", "-dry-run", directoryWith("all", everyKind))), "No changes.");
+}
