@@ -301,7 +301,8 @@ describe("the procedures for a running cluster", { skip: missingProgram("jq", "j
     assert.deepEqual(JSON.parse(readFileSync(join(s3.folder, "data/serf/remote.keyring"), "utf8")), [key]);
 
     const findings = () => s1.type("consul doctor || true");
-    await waitFor(findings, (text) => /At c1, s2, s3: The setting `encrypt` is not/.test(text));
+    // The client has a join code, whose key is exempt.
+    await waitFor(findings, (text) => /At s2, s3: The setting `encrypt` is not/.test(text));
     for (const machine of machines) {
       machine.save("gossip.hcl", guide.take("round 3").replace("KEY", key));
       await machine.reload();
