@@ -6,6 +6,7 @@ const ofProgram = [
   "@bufbuild/protobuf",
   "@noble/ciphers",
   "@noble/hashes",
+  "@peculiar/asn1-csr",
   "@peculiar/asn1-ecc",
   "@peculiar/asn1-pkcs8",
   "@peculiar/asn1-schema",

@@ -65,4 +65,19 @@ describe("certificates", () => {
     for (const [signer, message] of signers)
       await assert.rejects(certificates.issue(signer, keys.publicKey, leaf), { code: "rejected", message });
   });
+
+  it("Certificates.issue() stores a serial number as a positive integer without leading zeros", async () => {
+    const [authority, keys] = await Promise.all([newAuthority(), certificates.createKeys()]);
+    for (const [serial, expected] of Object.entries({ "01ab": "01AB", ff00: "FF00", "0000f1": "F1" }))
+      assert.equal(
+        new X509Certificate(await certificates.issue(authority, keys.publicKey, { ...leaf, serial })).serialNumber,
+        expected,
+      );
+  });
+
+  it("Certificates.issue() rejects an alternative name that is not ASCII", async () => {
+    const [authority, keys] = await Promise.all([newAuthority(), certificates.createKeys()]);
+    for (const names of [{ dnsNames: ["é.test"] }, { uris: ["spiffe://a/é"] }])
+      await assert.rejects(certificates.issue(authority, keys.publicKey, { ...leaf, ...names }), /not ASCII/);
+  });
 });

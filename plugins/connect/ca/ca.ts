@@ -13,7 +13,7 @@
 
 import type { AclApi } from "../../../core/interfaces/api/acl.ts";
 import type { ReadOptions, WriteOptions } from "../../../core/interfaces/api/store.ts";
-import { type Cancel, deepEqual, type Millis } from "../../../core/interfaces/plugin/mod.ts";
+import { type Cancel, deepEqual, type Millis, toHex } from "../../../core/interfaces/plugin/mod.ts";
 import type { Certificates } from "../../../core/ports/certificates.ts";
 import { RefusalLog } from "../../../core/scheduling/limits/refusal-log.ts";
 import {
@@ -36,6 +36,8 @@ import { leafValidity, uniqueCaSubjectNames } from "./roots.ts";
 import { type CaApi, type IssuedCert, remoteCa, type ServerCaApi } from "./rpc.ts";
 import { SigningLimit } from "./signing-limit.ts";
 
+/** They follow the byte 01, so that the certificate has the serial number as it is given. */
+const serialRandomBytes = 15;
 const requestLengthMax = 8 * 1024;
 /** Reading a request of that length can take this long, if its sender wants it to. */
 const readingTimeMax: Millis = 100;
@@ -143,12 +145,13 @@ export class Ca implements ServerCaApi {
       const trustDomain = trustDomainFor(ca.root.clusterId);
       if (id.kind === "service" && id.trustDomain !== trustDomain)
         throw csrError(`SPIFFE ID in CSR from a different trust domain: ${id.trustDomain}, we are ${trustDomain}`);
-      const fields = { ...leafSubjectNames({ ...id, trustDomain }, names), ...(await leafValidity(tools, ca)) };
+      const serial = `01${toHex(tools.crypto.randomBytes(serialRandomBytes))}`;
+      const fields = { ...leafSubjectNames({ ...id, trustDomain }, names), ...(await leafValidity(tools, ca)), serial };
       const signer = { cert: ca.intermediate || ca.root.cert, key: ca.key };
       const leaf = await requester.measure(() =>
         certificates.issue(signer, publicKey, { ...fields, usages: ["clientAuth", "serverAuth"] }),
       );
-      const { serial, notBefore, notAfter, uris } = await certificates.describe(leaf);
+      const { notBefore, notAfter, uris } = fields;
       logger.log("debug", "signed a certificate", { [subject.resource]: subject.name, serial });
       // Each certificate needs a higher index than the one before it.
       await store.write({ kind: "barrier" });

@@ -88,7 +88,12 @@ export async function leafValidity({ certificates, clock }: CaDependencies, ca: 
   const signerEnd = ca.intermediate === "" ? rootEnd : (await certificates.describe(ca.intermediate)).notAfter;
   if (signerEnd <= now)
     throw csrError("This datacenter's CA certificate has expired. The leader's log says why the primary has not renewed it");
-  return { notBefore, notAfter: Math.min(notAfter, rootEnd, signerEnd) };
+  return { notBefore: toWholeSeconds(notBefore), notAfter: toWholeSeconds(Math.min(notAfter, rootEnd, signerEnd)) };
+}
+
+/** A certificate stores no milliseconds. */
+function toWholeSeconds(time: number): number {
+  return Math.floor(time / 1000) * 1000;
 }
 
 async function rootOf(

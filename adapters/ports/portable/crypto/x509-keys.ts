@@ -68,9 +68,23 @@ export function kindOf(key: PublicKey): KeyKind {
     : { type: "rsa", bits: modulusLength };
 }
 
+export interface SigningKey {
+  readonly algorithm: ReturnType<typeof algorithmOf>;
+  readonly privateKey: CryptoKey;
+}
+
 /** Imports the private key that belongs to `publicKey`. */
-export function importSigningKey(pem: string, publicKey: PublicKey): Promise<CryptoKey> {
-  return crypto.subtle.importKey("pkcs8", AsnConvert.serialize(wrappedKey(pem)), algorithmOf(publicKey), false, ["sign"]);
+export async function importSigningKey(pem: string, publicKey: PublicKey): Promise<SigningKey> {
+  const algorithm = algorithmOf(publicKey);
+  const privateKey = await crypto.subtle.importKey("pkcs8", AsnConvert.serialize(wrappedKey(pem)), algorithm, false, ["sign"]);
+  return { algorithm, privateKey };
+}
+
+/** Proves with a trial signature that both keys are halves of one pair. */
+export async function isKeyPair({ algorithm, privateKey }: SigningKey, publicKey: PublicKey): Promise<boolean> {
+  const message = publicKey.rawData;
+  const signature = await crypto.subtle.sign(algorithm, privateKey, message);
+  return crypto.subtle.verify(algorithm, await publicKey.export(algorithm, ["verify"]), signature, message);
 }
 
 /** Returns how a key signs. Throws if the key is weak or of an unknown kind. */

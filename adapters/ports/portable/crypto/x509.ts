@@ -2,7 +2,7 @@
 import { AsnConvert } from "@peculiar/asn1-schema";
 import * as asn from "@peculiar/asn1-x509";
 import * as library from "@peculiar/x509";
-import { toHex } from "../../../../core/base/bytes.ts";
+import { type Bytes, toHex } from "../../../../core/base/bytes.ts";
 import { AgentError, messageOf } from "../../../../core/base/errors/errors.ts";
 import type {
   CaCertificateFields,
@@ -14,9 +14,22 @@ import type {
   SubjectAltNames,
   Validity,
 } from "../../../../core/ports/certificates.ts";
-import { algorithmOf, createKeys, firstPemBlock, importSigningKey, keyPairFromPrivatePem, kindOf, toPem } from "./x509-keys.ts";
+import {
+  algorithmOf,
+  createKeys,
+  firstPemBlock,
+  importSigningKey,
+  isKeyPair,
+  keyPairFromPrivatePem,
+  kindOf,
+  toPem,
+} from "./x509-keys.ts";
+import { createExtension, type Issuer, type Subject, signCertificate, signRequest } from "./x509-signing.ts";
 
-const { digitalSignature, keyEncipherment, keyCertSign, cRLSign } = library.KeyUsageFlags;
+const { digitalSignature, keyEncipherment, keyCertSign, cRLSign } = asn.KeyUsageFlags;
+const critical = { critical: true };
+const leafKeyUsage = createExtension(asn.id_ce_keyUsage, new asn.KeyUsage(digitalSignature | keyEncipherment), critical);
+const leafConstraints = createExtension(asn.id_ce_basicConstraints, new asn.BasicConstraints({ cA: false }), critical);
 
 export const x509: Certificates = {
   createKeys,
@@ -28,49 +41,42 @@ export const x509: Certificates = {
   issue: (authority, publicKey, fields) => issue(authority, publicKey, fields).catch(rejected("sign the certificate")),
   readRequest: (pem) => readRequest(pem).catch(rejected("accept the certificate request")),
   describe: (pem) => describe(pem).catch(rejected("read the certificate")),
-  async createRequest(keys, fields) {
-    const publicKey = new library.PublicKey(keys.publicKey);
-    const request = await library.Pkcs10CertificateRequestGenerator.create({
-      name: [{ CN: [fields.commonName] }],
-      keys: { publicKey: await publicKey.export(), privateKey: await importSigningKey(keys.privateKey, publicKey) },
-      signingAlgorithm: algorithmOf(publicKey),
-      extensions: alternativeNames(fields),
-    });
-    return toPem("CERTIFICATE REQUEST", request.rawData);
-  },
+  createRequest,
 };
+
+async function createRequest(keys: KeyPair, fields: SubjectAltNames & { readonly commonName: string }): Promise<string> {
+  const publicKey = parsePublicKey(keys.publicKey);
+  const key = await importSigningKey(keys.privateKey, new library.PublicKey(publicKey));
+  return signRequest(key, { name: nameOf({ commonName: fields.commonName }), publicKey, extensions: alternativeNames(fields) });
+}
 
 async function createAuthority(fields: CaCertificateFields, given?: KeyPair): Promise<CertificateWithKey> {
   const keys = given ?? (await createKeys());
-  const publicKey = new library.PublicKey(keys.publicKey);
-  const head = headOf(fields);
-  const made = await library.X509CertificateGenerator.create({
-    ...head,
-    issuer: head.subject,
-    publicKey,
-    signingKey: await importSigningKey(keys.privateKey, publicKey),
-    signingAlgorithm: algorithmOf(publicKey),
-    extensions: withIssuer(await authorityExtensions(publicKey, fields), await newKeyId(publicKey)),
-  });
-  return { cert: toPem("CERTIFICATE", made.rawData), key: keys.privateKey };
+  const subject = await authoritySubject(keys.publicKey, fields);
+  const key = await importSigningKey(keys.privateKey, new library.PublicKey(subject.publicKey));
+  const keyId = toHex(await newKeyId(subject.publicKey));
+  return { cert: await signCertificate({ name: subject.name, key, keyId }, subject, fields), key: keys.privateKey };
 }
 
 async function issue(authority: CertificateWithKey, publicKeyPem: string, fields: LeafFields): Promise<string> {
-  const publicKey = new library.PublicKey(publicKeyPem);
-  requirePermittedNames(authority, fields.dnsNames ?? []);
-  const usages = fields.usages.map((usage) => library.ExtendedKeyUsage[usage]);
-  return sign(authority, headOf(fields), publicKey, [
-    new library.KeyUsagesExtension(digitalSignature | keyEncipherment, true),
-    ...(usages.length === 0 ? [] : [new library.ExtendedKeyUsageExtension(usages)]),
-    new library.BasicConstraintsExtension(false, undefined, true),
-    new library.SubjectKeyIdentifierExtension(await newKeyId(publicKey)),
+  const publicKey = parsePublicKey(publicKeyPem);
+  const signer = await signerOf(authority);
+  requirePermittedNames(signer.certificate, fields.dnsNames ?? []);
+
+  const usages = new asn.ExtendedKeyUsage(fields.usages.map((usage) => library.ExtendedKeyUsage[usage]));
+  const extensions = [
+    leafKeyUsage,
+    ...(usages.length === 0 ? [] : [createExtension(asn.id_ce_extKeyUsage, usages)]),
+    leafConstraints,
+    await subjectKeyId(publicKey),
     ...alternativeNames(fields),
-  ]);
+  ];
+  return signCertificate(signer, { name: nameOf(fields), publicKey, extensions }, fields);
 }
 
 /** No peer would accept a certificate with a name outside of its CA's name constraints. */
-function requirePermittedNames(authority: CertificateWithKey, dnsNames: readonly string[]): void {
-  const extension = dnsNames.length > 0 && parse(authority.cert).getExtension(asn.id_ce_nameConstraints);
+function requirePermittedNames(authority: library.X509Certificate, dnsNames: readonly string[]): void {
+  const extension = dnsNames.length > 0 && authority.getExtension(asn.id_ce_nameConstraints);
   if (!extension) return;
   const subtrees = [...(AsnConvert.parse(extension.value, asn.NameConstraints).permittedSubtrees ?? [])];
   const domains = subtrees.flatMap(({ base }) => base.dNSName?.toLowerCase() ?? []);
@@ -80,62 +86,56 @@ function requirePermittedNames(authority: CertificateWithKey, dnsNames: readonly
     throw new Error(`the name "${outside}" is outside of the domains that the CA permits: ${domains.join(", ")}`);
 }
 
-async function issueIntermediate(
-  authority: CertificateWithKey,
-  publicKeyPem: string,
-  fields: CaCertificateFields,
-): Promise<string> {
-  const publicKey = new library.PublicKey(publicKeyPem);
-  return sign(authority, headOf(fields), publicKey, await authorityExtensions(publicKey, fields, 0));
+async function issueIntermediate(authority: CertificateWithKey, publicKey: string, fields: CaCertificateFields): Promise<string> {
+  return signCertificate(await signerOf(authority), await authoritySubject(publicKey, fields, 0), fields);
 }
 
 async function crossSign(authority: CertificateWithKey, cert: string, { notBefore, notAfter }: Validity): Promise<string> {
-  const { subjectName: subject, publicKey, extensions } = parse(cert);
-  return sign(authority, { subject, notBefore: new Date(notBefore), notAfter: new Date(notAfter) }, publicKey, [...extensions]);
+  const { subject: name, subjectPublicKeyInfo: publicKey, extensions = [] } = signedPartOf(parse(cert));
+  return signCertificate(await signerOf(authority), { name, publicKey, extensions: [...extensions] }, { notBefore, notAfter });
 }
 
-async function authorityExtensions(
-  key: library.PublicKey,
-  fields: CaCertificateFields,
-  pathLength?: number,
-): Promise<library.Extension[]> {
-  return [
-    new library.KeyUsagesExtension(digitalSignature | keyCertSign | cRLSign, true),
-    new library.BasicConstraintsExtension(true, pathLength, true),
-    new library.SubjectKeyIdentifierExtension(await newKeyId(key)),
+async function authoritySubject(publicKeyPem: string, fields: CaCertificateFields, pathLength?: number): Promise<Subject> {
+  const publicKey = parsePublicKey(publicKeyPem);
+  const constraints = new asn.BasicConstraints({ cA: true });
+  if (pathLength !== undefined) constraints.pathLenConstraint = pathLength;
+
+  const extensions = [
+    createExtension(asn.id_ce_keyUsage, new asn.KeyUsage(digitalSignature | keyCertSign | cRLSign), critical),
+    createExtension(asn.id_ce_basicConstraints, constraints, critical),
+    await subjectKeyId(publicKey),
     ...alternativeNames(fields),
     ...nameConstraints(fields.permittedDomains ?? []),
   ];
+  return { name: nameOf(fields), publicKey, extensions };
 }
 
-/** Names the issuer's key after the subject's, if the issuer has an identifier for it. */
-function withIssuer(extensions: readonly library.Extension[], keyId: string): library.Extension[] {
-  const others = extensions.filter(({ type }) => type !== asn.id_ce_authorityKeyIdentifier);
-  const at = others.findIndex(({ type }) => type === asn.id_ce_subjectKeyIdentifier) + 1;
-  if (keyId !== "") others.splice(at, 0, new library.AuthorityKeyIdentifierExtension(keyId));
-  return others;
+/** A CA whose certificate and key have been parsed and checked. */
+interface Signer extends Issuer {
+  readonly pem: CertificateWithKey;
+  readonly certificate: library.X509Certificate;
 }
 
-async function sign(
-  authority: CertificateWithKey,
-  head: ReturnType<typeof headOf>,
-  publicKey: library.PublicKey,
-  extensions: readonly library.Extension[],
-): Promise<string> {
-  const issuer = parse(authority.cert);
-  if (issuer.getExtension(library.BasicConstraintsExtension)?.ca === false)
+/** A server signs with the same CA for months, and preparing it costs more than a signature. */
+let lastSigner: Signer | undefined;
+
+async function signerOf({ cert, key: keyPem }: CertificateWithKey): Promise<Signer> {
+  if (lastSigner?.pem.cert === cert && lastSigner.pem.key === keyPem) return lastSigner;
+
+  const certificate = parse(cert);
+  if (certificate.getExtension(library.BasicConstraintsExtension)?.ca === false)
     throw new Error("the signer's certificate is not a CA's");
-  const made = await library.X509CertificateGenerator.create({
-    ...head,
-    issuer: issuer.subjectName,
-    publicKey,
-    signingKey: await importSigningKey(authority.key, issuer.publicKey),
-    signingAlgorithm: algorithmOf(issuer.publicKey),
-    extensions: withIssuer(extensions, keyIdOf(issuer)),
-  });
-  if (!(await made.verify({ publicKey: issuer.publicKey, signatureOnly: true })))
-    throw new Error("the CA's key does not belong to its certificate");
-  return toPem("CERTIFICATE", made.rawData);
+  const key = await importSigningKey(keyPem, certificate.publicKey);
+  if (!(await isKeyPair(key, certificate.publicKey))) throw new Error("the CA's key does not belong to its certificate");
+
+  lastSigner = {
+    pem: { cert, key: keyPem },
+    certificate,
+    name: signedPartOf(certificate).subject,
+    key,
+    keyId: keyIdOf(certificate),
+  };
+  return lastSigner;
 }
 
 async function readRequest(pem: string): ReturnType<Certificates["readRequest"]> {
@@ -173,30 +173,37 @@ function parse(pem: string): library.X509Certificate {
   }
 }
 
-function headOf(fields: CaCertificateFields | LeafFields) {
-  const parts = [...(fields.subject ?? []), ["CN", fields.commonName] as const];
-  return {
-    ...(fields.serial !== undefined && { serialNumber: fields.serial }),
-    subject: new library.Name(parts.map(([type, value]) => ({ [type]: [value] }))),
-    notBefore: new Date(fields.notBefore),
-    notAfter: new Date(fields.notAfter),
-  };
+function signedPartOf(certificate: library.X509Certificate): asn.TBSCertificate {
+  return AsnConvert.parse(certificate.rawData, asn.Certificate).tbsCertificate;
 }
 
-function alternativeNames({ dnsNames = [], ipAddresses = [], uris = [] }: Partial<SubjectAltNames>): library.Extension[] {
+function parsePublicKey(pem: string): asn.SubjectPublicKeyInfo {
+  return AsnConvert.parse(firstPemBlock(pem, ["PUBLIC KEY"]).rawData, asn.SubjectPublicKeyInfo);
+}
+
+function nameOf({ subject = [], commonName }: Pick<LeafFields, "subject" | "commonName">): asn.Name {
+  const parts = [...subject, ["CN", commonName] as const];
+  const name = new library.Name(parts.map(([type, value]) => ({ [type]: [value] })));
+  return AsnConvert.parse(name.toArrayBuffer(), asn.Name);
+}
+
+function alternativeNames({ dnsNames = [], ipAddresses = [], uris = [] }: Partial<SubjectAltNames>): asn.Extension[] {
+  const foreign = [...dnsNames, ...uris].find((name) => /\P{ASCII}/u.test(name));
+  if (foreign !== undefined) throw new Error(`the name "${foreign}" has characters that are not ASCII`);
+
   const names = [
-    ...dnsNames.map((value) => ({ type: "dns" as const, value })),
-    ...ipAddresses.map((value) => ({ type: "ip" as const, value })),
-    ...uris.map((value) => ({ type: "url" as const, value })),
+    ...dnsNames.map((dNSName) => new asn.GeneralName({ dNSName })),
+    ...ipAddresses.map((iPAddress) => new asn.GeneralName({ iPAddress })),
+    ...uris.map((uniformResourceIdentifier) => new asn.GeneralName({ uniformResourceIdentifier })),
   ];
-  return names.length === 0 ? [] : [new library.SubjectAlternativeNameExtension(names)];
+  return names.length === 0 ? [] : [createExtension(asn.id_ce_subjectAltName, new asn.SubjectAlternativeName(names))];
 }
 
-function nameConstraints(domains: readonly string[]): library.Extension[] {
+function nameConstraints(domains: readonly string[]): asn.Extension[] {
   if (domains.length === 0) return [];
   const subtrees = domains.map((dNSName) => new asn.GeneralSubtree({ base: new asn.GeneralName({ dNSName }) }));
   const value = new asn.NameConstraints({ permittedSubtrees: new asn.GeneralSubtrees(subtrees) });
-  return [new library.Extension(asn.id_ce_nameConstraints, true, AsnConvert.serialize(value))];
+  return [createExtension(asn.id_ce_nameConstraints, value, critical)];
 }
 
 function generalNames(extensions: readonly library.Extension[]): asn.GeneralName[] {
@@ -215,8 +222,12 @@ function byKind(names: readonly asn.GeneralName[]): SubjectAltNames {
 }
 
 /** SHA-256 of the whole public key, as in Consul. */
-async function newKeyId(key: library.PublicKey): Promise<string> {
-  return toHex(new Uint8Array(await key.getThumbprint("SHA-256")));
+async function newKeyId(key: asn.SubjectPublicKeyInfo): Promise<Bytes> {
+  return new Uint8Array(await crypto.subtle.digest("SHA-256", AsnConvert.serialize(key)));
+}
+
+async function subjectKeyId(key: asn.SubjectPublicKeyInfo): Promise<asn.Extension> {
+  return createExtension(asn.id_ce_subjectKeyIdentifier, new asn.SubjectKeyIdentifier(await newKeyId(key)));
 }
 
 function keyIdOf(certificate: library.X509Certificate): string {
