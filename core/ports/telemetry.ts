@@ -45,7 +45,10 @@ export interface Metrics {
   configure?(settings: MetricsSettings): void;
 }
 
-/** Metrics that can be read in the process itself, for `/v1/agent/metrics`. */
+/**
+ * Metrics that can be read in the process itself, for `/v1/agent/metrics`. Each list is sorted by
+ * name, and then by labels. A series has the same `labels` object for as long as it exists.
+ */
 export interface ReadableMetrics extends Metrics {
   /** The last complete interval. Before there is one, the current interval. */
   snapshot(): MetricsSnapshot;

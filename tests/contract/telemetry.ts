@@ -205,8 +205,8 @@ export function telemetryContract(): void {
       assert.deepEqual(
         totals?.counters.map(({ name, sum }) => [name, sum]),
         [
-          ["consul.unseen", 1],
           ["consul.a", 3],
+          ["consul.unseen", 1],
         ],
       );
       assert.deepEqual([totals?.samples[0]?.count, totals?.samples[0]?.quantiles], [100, [Number.NaN, Number.NaN, Number.NaN]]);
@@ -215,6 +215,19 @@ export function telemetryContract(): void {
       assert.deepEqual(totals?.gauges, [{ name: "consul.c", labels: {}, value: 5 }]);
       pass(60_001);
       assert.deepEqual(metrics.totals(), { counters: [], samples: [], gauges: [] });
+    });
+
+    it("metrics.snapshot sorts gauges by name, then by labels", () => {
+      const { metrics } = telemetry();
+      for (const [name, labels] of [
+        ["b", {}],
+        ["a", { x: "2" }],
+        ["a", {}],
+        ["a", { x: "1" }],
+      ] as const)
+        metrics.gauge(name, labels).set(1);
+      const shown = metrics.snapshot().gauges.map(({ name, labels }) => `${name}${labels["x"] ?? ""}`);
+      assert.deepEqual(shown, ["consul.a", "consul.a1", "consul.a2", "consul.b"]);
     });
 
     it("metrics keeps at most 10,000 series and counts the dropped ones", () => {
@@ -239,9 +252,9 @@ export function telemetryContract(): void {
       assert.deepEqual(
         counters.map(({ name, labels }) => [name, labels["client"]]),
         [
-          ["consul.plain", undefined],
-          ["consul.a", "late"],
           ["consul.a", "early"],
+          ["consul.a", "late"],
+          ["consul.plain", undefined],
         ],
       );
       assert.equal(seriesDropped, 52);

@@ -13,6 +13,7 @@ import {
   jsonWithSortedKeys,
 } from "../../../core/formats/go/json-write.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
+import { inTurns } from "../../../core/scheduling/limits/turns.ts";
 import { serfHealth } from "../../../core/state/catalog/model/check-ids.ts";
 import type { AgentTokenKind } from "../../../core/state/config/acl.ts";
 import { effectiveNodeMeta } from "../../../core/state/config/config.ts";
@@ -209,13 +210,13 @@ async function metrics(context: ApiContext, request: HttpRequest): Promise<HttpR
   const totals = prometheus && isReadableMetrics(readable) ? readable.totals() : undefined;
   if (totals !== undefined) {
     const usage = await context.host?.processUsage?.();
-    const agentText = prometheusText({ ...totals, gauges: totals.gauges.filter(shows) });
+    const agentText = await inTurns(context.clock, prometheusText(totals, shows));
     const body = utf8(usage === undefined ? agentText : agentText + processMetricsText(usage));
     return { status: 200, headers: ["Content-Type", prometheusContentType], body };
   }
   if (prometheus) throw new HttpError(415, "Prometheus is not enabled since its retention time is not positive");
   if (!isReadableMetrics(readable)) throw notSupported("/v1/agent/metrics on this runtime");
-  return jsonReply(metricsJson(readable, shows), isPretty(request, context.agent));
+  return jsonReply(await inTurns(context.clock, metricsJson(readable, shows)), isPretty(request, context.agent));
 }
 
 /** The names of the agent's tokens in all versions of Consul. */

@@ -2,9 +2,11 @@
 
 import { emptyBytes, utf8 } from "../../../core/base/bytes.ts";
 import type { EpochMillis } from "../../../core/base/types/ids.ts";
-import { jsonArray, jsonObject, jsonString, jsonStringMap, sortByBytes } from "../../../core/formats/go/json-write.ts";
+import { jsonObject, jsonString, jsonStringMap } from "../../../core/formats/go/json-write.ts";
 import type { Timer } from "../../../core/ports/clock.ts";
 import type { MetricAggregate, MetricGauge, MetricLabels, Metrics, ReadableMetrics } from "../../../core/ports/telemetry.ts";
+import { type Steps, visitAll } from "../../../core/scheduling/limits/steps.ts";
+import { inTurns } from "../../../core/scheduling/limits/turns.ts";
 import { callerOf } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest } from "../extension.ts";
@@ -14,7 +16,7 @@ export function isReadableMetrics(metrics: Metrics): metrics is ReadableMetrics 
   return typeof (metrics as Partial<ReadableMetrics>).snapshot === "function";
 }
 
-type GaugeFilter = (gauge: MetricGauge) => boolean;
+export type GaugeFilter = (gauge: MetricGauge) => boolean;
 
 /** The permission to read an agent does not reveal the health of a service. */
 export async function gaugeFilterOf({ agent }: ApiContext, request: HttpRequest): Promise<GaugeFilter> {
@@ -23,39 +25,36 @@ export async function gaugeFilterOf({ agent }: ApiContext, request: HttpRequest)
 }
 
 /** Writes the last complete interval in the form of go-metrics. */
-export function metricsJson(metrics: ReadableMetrics, shows: GaugeFilter = () => true): string {
+export function* metricsJson(metrics: ReadableMetrics, shows: GaugeFilter = () => true): Steps<string> {
   const { at, intervalMillis, gauges, counters, samples } = metrics.snapshot();
   const aggregate = (value: MetricAggregate): string => aggregateJson(value, intervalMillis / 1000);
   return jsonObject({
     Timestamp: jsonString(timestamp(at)),
-    Gauges: jsonArray(sorted(gauges.filter(shows)), gaugeJson),
+    Gauges: yield* listJson(gauges, (gauge) => (shows(gauge) ? gaugeJson(gauge) : undefined)),
     Points: "[]",
-    Counters: jsonArray(sorted(counters), aggregate),
-    Samples: jsonArray(sorted(samples), aggregate),
+    Counters: yield* listJson(counters, aggregate),
+    Samples: yield* listJson(samples, aggregate),
   });
 }
 
-/** Sorts by name, then by labels. */
-function sorted<Shown extends { readonly name: string; readonly labels: MetricLabels }>(
-  shown: readonly Shown[],
-): readonly Shown[] {
-  const keyed = new Map(shown.map((one) => [hash(one), one]));
-  const keys = [...keyed.keys()];
-  sortByBytes(keys);
-  return keys.map((key) => keyed.get(key) as Shown);
+/** Leaves out the items for which `write` returns undefined. */
+function* listJson<Item>(items: readonly Item[], write: (item: Item) => string | undefined): Steps<string> {
+  const texts: string[] = [];
+  yield* visitAll(items, (item) => {
+    const text = write(item);
+    if (text !== undefined) texts.push(text);
+  });
+  return `[${texts.join(",")}]`;
 }
 
-function hash({ name, labels }: { readonly name: string; readonly labels: MetricLabels }): string {
-  return (
-    name +
-    Object.entries(labels)
-      .map(([label, value]) => `;${label}=${value}`)
-      .join("")
-  );
+const labelTexts = new WeakMap<MetricLabels, string>();
+
+function labelsJson(labels: MetricLabels): string {
+  return labelTexts.getOrInsertComputed(labels, jsonStringMap);
 }
 
 function gaugeJson({ name, labels, value }: MetricGauge): string {
-  return jsonObject({ Name: jsonString(name), Value: shortest(value), Labels: jsonStringMap(labels) });
+  return `{"Name":${jsonString(name)},"Value":${shortest(value)},"Labels":${labelsJson(labels)}}`;
 }
 
 function aggregateJson({ name, labels, count, sum, min, max, sumOfSquares }: MetricAggregate, seconds: number): string {
@@ -70,7 +69,7 @@ function aggregateJson({ name, labels, count, sum, min, max, sumOfSquares }: Met
     Max: finite(max),
     Mean: finite(mean),
     Stddev: finite(Math.sqrt(Math.max(0, variance))),
-    Labels: jsonStringMap(labels),
+    Labels: labelsJson(labels),
   });
 }
 
@@ -116,7 +115,7 @@ export function streamMetrics({ clock, metrics }: ApiContext, request: HttpReque
           else timer = clock.after(untilNext(metrics, clock.wall()), resolve);
         });
         if (ended) controller.close();
-        else controller.enqueue(utf8(`${metricsJson(metrics, shows)}\n`));
+        else controller.enqueue(utf8(`${await inTurns(clock, metricsJson(metrics, shows))}\n`));
       },
       cancel: end,
     },

@@ -6,56 +6,64 @@
 import { sortByBytes } from "../../../core/formats/go/json-write.ts";
 import type { ProcessUsage } from "../../../core/ports/own-process.ts";
 import type { MetricAggregate, MetricLabels, MetricsTotals } from "../../../core/ports/telemetry.ts";
+import { type Steps, visitAll } from "../../../core/scheduling/limits/steps.ts";
+import type { GaugeFilter } from "./metrics.ts";
 
 export const prometheusContentType = "text/plain; version=0.0.4; charset=utf-8";
 
 const quantileNames = ["0.5", "0.9", "0.99"];
 
+type MetricType = "counter" | "gauge" | "summary";
+
 interface Family {
-  readonly type: "counter" | "gauge" | "summary";
+  readonly type: MetricType;
   /** The key is the text of the labels. */
   readonly lines: Map<string, string>;
 }
 
 /**
- * Sorts the metrics by name, and the series of each by their labels. If two metrics get the same
- * name but have different types, only the first is written.
+ * Sorts the metrics by name. If two metrics get the same name but have different types, only the
+ * first is written.
  */
-export function prometheusText({ gauges, counters, samples }: MetricsTotals): string {
+export function* prometheusText({ gauges, counters, samples }: MetricsTotals, shows: GaugeFilter = () => true): Steps<string> {
+  const flatNames = new Map<string, string>();
   const families = new Map<string, Family>();
-  const add = (name: string, type: Family["type"], labels: MetricLabels, lines: (name: string) => string): void => {
-    const flat = flatten(name);
-    let family = families.get(flat);
-    if (family === undefined) {
-      family = { type, lines: new Map() };
-      families.set(flat, family);
-    }
-    if (family.type === type) family.lines.set(labelText(labels), lines(flat));
+  const add = (name: string, type: MetricType, labels: MetricLabels, write: (name: string, labels: string) => string): void => {
+    const flat = flatNames.getOrInsertComputed(name, flatten);
+    const family = families.getOrInsertComputed(flat, () => ({ type, lines: new Map() }));
+    const text = labelTexts.getOrInsertComputed(labels, labelText);
+    if (family.type === type) family.lines.set(text, write(flat, text));
   };
-  for (const { name, labels, value } of gauges)
-    add(name, "gauge", labels, (flat) => `${flat}${labelText(labels)} ${goFloat(value)}\n`);
-  for (const { name, labels, sum } of counters)
-    add(name, "counter", labels, (flat) => `${flat}${labelText(labels)} ${goFloat(sum)}\n`);
-  for (const sample of samples) add(sample.name, "summary", sample.labels, (flat) => summary(flat, sample));
 
-  const names = [...families.keys()];
-  sortByBytes(names);
-  return names
-    .map((name) => {
-      const { type, lines } = families.get(name) as Family;
-      const keys = [...lines.keys()];
-      sortByBytes(keys);
-      return familyHeader(name, type) + keys.map((key) => lines.get(key)).join("");
-    })
-    .join("");
+  yield* visitAll(gauges, (gauge) => {
+    if (shows(gauge)) add(gauge.name, "gauge", gauge.labels, (name, labels) => line(name, labels, gauge.value));
+  });
+  yield* visitAll(counters, (counter) =>
+    add(counter.name, "counter", counter.labels, (name, labels) => line(name, labels, counter.sum)),
+  );
+  yield* visitAll(samples, (sample) =>
+    add(sample.name, "summary", sample.labels, (name, labels) => summary(name, labels, sample)),
+  );
+
+  const names = [...families.keys()].sort();
+  let text = "";
+  for (const name of names) {
+    const { type, lines } = families.get(name) as Family;
+    text += familyHeader(name, type) + [...lines.values()].join("");
+    yield;
+  }
+  return text;
 }
+
+/** The labels of each series are escaped and sorted only once. */
+const labelTexts = new WeakMap<MetricLabels, string>();
 
 /** Prometheus' library for Go reports this for a limit that is not set. */
 const unlimited = 2 ** 64;
 
 /** The standard metrics of a process. As in Consul, no prefix and no filter applies to them. */
 export function processMetricsText(usage: ProcessUsage): string {
-  const metrics: readonly (readonly [name: string, type: Family["type"], value: number | undefined])[] = [
+  const metrics: readonly (readonly [name: string, type: MetricType, value: number | undefined])[] = [
     ["process_cpu_seconds_total", "counter", usage.cpuSeconds],
     ["process_max_fds", "gauge", usage.descriptorsMax],
     ["process_network_receive_bytes_total", "counter", usage.receivedBytes],
@@ -68,20 +76,23 @@ export function processMetricsText(usage: ProcessUsage): string {
   ];
   let text = "";
   for (const [name, type, value] of metrics)
-    if (value !== undefined) text += `${familyHeader(name, type)}${name} ${goFloat(Math.min(value, unlimited))}\n`;
+    if (value !== undefined) text += familyHeader(name, type) + line(name, "", Math.min(value, unlimited));
   return text;
 }
 
-function familyHeader(name: string, type: Family["type"]): string {
+function familyHeader(name: string, type: MetricType): string {
   return `# HELP ${name} ${name}\n# TYPE ${name} ${type}\n`;
 }
 
-function summary(name: string, sample: MetricAggregate & { readonly quantiles: readonly number[] }): string {
-  const { labels, quantiles, sum, count } = sample;
-  const ranks = quantileNames.map(
-    (quantile, at) => `${name}${labelText(labels, `quantile="${quantile}"`)} ${goFloat(quantiles[at] ?? Number.NaN)}\n`,
-  );
-  return `${ranks.join("")}${name}_sum${labelText(labels)} ${goFloat(sum)}\n${name}_count${labelText(labels)} ${count}\n`;
+function line(name: string, labels: string, value: number): string {
+  return `${name}${labels} ${goFloat(value)}\n`;
+}
+
+function summary(name: string, labels: string, sample: MetricAggregate & { readonly quantiles: readonly number[] }): string {
+  const { quantiles, sum, count } = sample;
+  const opening = labels === "" ? "{" : `${labels.slice(0, -1)},`;
+  const ranks = quantileNames.map((quantile, at) => line(name, `${opening}quantile="${quantile}"}`, quantiles[at] ?? Number.NaN));
+  return `${ranks.join("")}${line(`${name}_sum`, labels, sum)}${name}_count${labels} ${count}\n`;
 }
 
 /**
@@ -92,11 +103,10 @@ function flatten(name: string): string {
   return /^[0-9]/.test(flat) ? `_${flat}` : flat;
 }
 
-function labelText(labels: MetricLabels, last?: string): string {
+function labelText(labels: MetricLabels): string {
   const names = Object.keys(labels);
   sortByBytes(names);
   const texts = names.map((name) => `${flatten(name)}="${escaped(labels[name] ?? "")}"`);
-  if (last !== undefined) texts.push(last);
   return texts.length === 0 ? "" : `{${texts.join(",")}}`;
 }
 
@@ -111,9 +121,7 @@ function escaped(value: string): string {
 function goFloat(value: number): string {
   if (Number.isNaN(value)) return "NaN";
   if (!Number.isFinite(value)) return value > 0 ? "+Inf" : "-Inf";
-  if (value === 0) return "0";
-  const [digits = "", exponent = "0"] = value.toExponential().split("e");
-  const power = Number(exponent);
-  if (power >= -4 && power < 6) return String(value);
-  return `${digits}e${power < 0 ? "-" : "+"}${String(Math.abs(power)).padStart(2, "0")}`;
+  const size = Math.abs(value);
+  if (size === 0 || (size >= 1e-4 && size < 1e6)) return String(value);
+  return value.toExponential().replace(/(?<=e[+-])\d$/, "0$&");
 }

@@ -9,6 +9,6 @@ it("the metric dns.query has a series for each common record type, and one for a
   const byType = metrics.snapshot().samples.filter(({ name }) => name === "consul.dns.query");
   assert.deepEqual(
     byType.map(({ labels, count }) => `${labels["type"]} ${count}`),
-    ["A 1", "SRV 1", "OTHER 2"],
+    ["A 1", "OTHER 2", "SRV 1"],
   );
 });

@@ -1,5 +1,6 @@
 import type { ProcessUsage } from "../../../core/ports/own-process.ts";
 import { noMetrics, type ReadableMetrics } from "../../../core/ports/telemetry.ts";
+import { finish } from "../../../core/scheduling/limits/steps.ts";
 import type { ApiContext } from "../../../plugins/http/context.ts";
 import { RouteMetrics } from "../../../plugins/http/request-metrics.ts";
 import { metricsJson, streamMetrics } from "../../../plugins/http/routes/metrics.ts";
@@ -19,20 +20,15 @@ function readable(snapshot: Partial<ReturnType<ReadableMetrics["snapshot"]>>): R
 describe("metricsJson", () => {
   it("metricsJson writes the fields of go-metrics in order, with a UTC timestamp", () => {
     assert.equal(
-      metricsJson(readable({ counters: [aggregate] })),
+      finish(metricsJson(readable({ counters: [aggregate] }))),
       '{"Timestamp":"2026-11-20 17:37:50 +0000 UTC","Gauges":[],"Points":[],"Counters":[{"Name":"a","Count":2,"Rate":0.3,"Sum":3,' +
         '"Min":1,"Max":2,"Mean":1.5,"Stddev":0.7071067811865476,"Labels":{}}],"Samples":[]}',
     );
   });
 
-  it("metricsJson sorts gauges by name, then by labels", () => {
-    const gauge = (name: string, labels = {}) => ({ name, labels, value: 1 });
-    const gauges = [gauge("b"), gauge("a", { x: "2" }), gauge("a"), gauge("a", { x: "1" })];
-    const shown = JSON.parse(metricsJson(readable({ gauges }))).Gauges;
-    assert.deepEqual(
-      shown.map(({ Name, Labels }: { Name: string; Labels: Record<string, string> }) => `${Name}${Labels["x"] ?? ""}`),
-      ["a", "a1", "a2", "b"],
-    );
+  it("metricsJson pauses within a long list of gauges", () => {
+    const gauges = Array.from({ length: 1024 }, (_, at) => ({ name: "a", labels: { at: String(at) }, value: 1 }));
+    assert.equal([...metricsJson(readable({ gauges }))].length, 4);
   });
 
   const values: readonly (readonly [number, string])[] = [
@@ -46,7 +42,7 @@ describe("metricsJson", () => {
   ];
   for (const [value, text] of values) {
     it(`metricsJson writes the 32-bit gauge ${value} as ${text}`, () => {
-      const json = metricsJson(readable({ gauges: [{ name: "a", labels: {}, value: Math.fround(value) }] }));
+      const json = finish(metricsJson(readable({ gauges: [{ name: "a", labels: {}, value: Math.fround(value) }] })));
       assert.equal(/"Value":([^,]*)/.exec(json)?.[1], text);
     });
   }
@@ -54,14 +50,16 @@ describe("metricsJson", () => {
 
 describe("prometheusText", () => {
   it("prometheusText writes metric families sorted by name, with HELP and TYPE lines", () => {
-    const text = prometheusText({
-      counters: [
-        { ...aggregate, name: "consul.b", labels: { service: "web" }, sum: 2 },
-        { ...aggregate, name: "consul.b", labels: { service: "db" }, sum: 1 },
-      ],
-      gauges: [{ name: "consul.vm.raft.last-index", labels: {}, value: 20_248_304 }],
-      samples: [{ ...aggregate, name: "consul.a", labels: { op: "set" }, sum: 0.25, quantiles: [1.5, Number.NaN, 1e-5] }],
-    });
+    const text = finish(
+      prometheusText({
+        counters: [
+          { ...aggregate, name: "consul.b", labels: { service: "db" }, sum: 1 },
+          { ...aggregate, name: "consul.b", labels: { service: "web" }, sum: 2 },
+        ],
+        gauges: [{ name: "consul.vm.raft.last-index", labels: {}, value: 20_248_304 }],
+        samples: [{ ...aggregate, name: "consul.a", labels: { op: "set" }, sum: 0.25, quantiles: [1.5, Number.NaN, 1e-5] }],
+      }),
+    );
     assert.equal(
       text,
       `# HELP consul_a consul_a
@@ -85,17 +83,19 @@ consul_vm_raft_last_index 2.0248304e+07
   it("prometheusText escapes label values and sanitizes metric names", () => {
     const counters = [{ ...aggregate, name: 'serf.events.a"\n{}é', labels: { service: 'x"y\\z\nforged 1' } }];
     assert.equal(
-      prometheusText({ ...nothing, counters }).split("\n")[2],
+      finish(prometheusText({ ...nothing, counters })).split("\n")[2],
       'serf_events_a_____{service="x\\"y\\\\z\\nforged 1"} 3',
     );
   });
 
   it("prometheusText keeps only the first of two metrics of different types with the same sanitized name", () => {
-    const text = prometheusText({
-      ...nothing,
-      gauges: [{ name: "a.b", labels: {}, value: 1 }],
-      counters: [{ ...aggregate, name: "a-b" }],
-    });
+    const text = finish(
+      prometheusText({
+        ...nothing,
+        gauges: [{ name: "a.b", labels: {}, value: 1 }],
+        counters: [{ ...aggregate, name: "a-b" }],
+      }),
+    );
     assert.equal(text, "# HELP a_b a_b\n# TYPE a_b gauge\na_b 1\n");
   });
 });

@@ -16,8 +16,10 @@ export class CounterOrSampleSeries {
   readonly key: string;
   readonly name: string;
   readonly labels: MetricLabels;
+  /** With the configured prefix. */
+  fullName = "";
   /** False if the filter blocks this metric. */
-  kept: boolean;
+  kept = false;
   /** True while the series is in its table. Otherwise nobody sees it. */
   attached = false;
   #epoch = 0;
@@ -29,11 +31,10 @@ export class CounterOrSampleSeries {
   #recent: Recent | undefined;
   touchedAt: Millis = 0;
 
-  constructor(key: string, name: string, labels: MetricLabels, kept: boolean) {
+  constructor(key: string, name: string, labels: MetricLabels) {
     this.key = key;
     this.name = name;
     this.labels = labels;
-    this.kept = kept;
   }
 
   add(value: number, epoch: number, now: Millis, recent: boolean): void {
@@ -77,7 +78,7 @@ export class CounterOrSampleSeries {
   }
 
   #aggregate({ count, sum, min, max, sumOfSquares }: Sum, touchedAt: Millis): MetricAggregate {
-    return { name: this.name, labels: this.labels, count, sum, min, max, sumOfSquares, touchedAt };
+    return { name: this.fullName, labels: this.labels, count, sum, min, max, sumOfSquares, touchedAt };
   }
 }
 
@@ -85,7 +86,8 @@ export class GaugeCell {
   readonly key: string;
   readonly name: string;
   readonly labels: MetricLabels;
-  kept: boolean;
+  fullName = "";
+  kept = false;
   attached = false;
   /** Whether the gauge has been set, and not removed since. */
   isSet = false;
@@ -95,11 +97,10 @@ export class GaugeCell {
   #lastEpoch = -1;
   #last = 0;
 
-  constructor(key: string, name: string, labels: MetricLabels, kept: boolean) {
+  constructor(key: string, name: string, labels: MetricLabels) {
     this.key = key;
     this.name = name;
     this.labels = labels;
-    this.kept = kept;
   }
 
   set(value: number, epoch: number, now: Millis): void {

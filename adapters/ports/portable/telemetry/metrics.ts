@@ -11,6 +11,7 @@
  * or without Prometheus, series that clients name are removed if they were not used for a while.
  */
 
+import { OrderedMap } from "../../../../core/base/structures/ordered-map.ts";
 import type { EpochMillis, Millis } from "../../../../core/base/types/ids.ts";
 import type { Clock } from "../../../../core/ports/clock.ts";
 import type {
@@ -60,9 +61,9 @@ export function createMetrics(clock: Pick<Clock, "wall" | "monotonic">): Metrics
 
 class MemoryMetrics implements MetricsReader {
   readonly #clock: Pick<Clock, "wall" | "monotonic">;
-  readonly #counters = new Map<string, CounterOrSampleSeries>();
-  readonly #samples = new Map<string, CounterOrSampleSeries>();
-  readonly #gauges = new Map<string, GaugeCell>();
+  readonly #counters = new OrderedMap<CounterOrSampleSeries>();
+  readonly #samples = new OrderedMap<CounterOrSampleSeries>();
+  readonly #gauges = new OrderedMap<GaugeCell>();
   #names = new MetricNamingAndFilter(defaultMetricsSettings);
   #showsPrometheus = false;
   #tap: MetricListener | undefined;
@@ -89,9 +90,13 @@ class MemoryMetrics implements MetricsReader {
     this.#names = names;
     this.#tap = settings.tap;
     this.#showsPrometheus = settings.prometheusRetention > 0;
-    for (const table of [this.#counters, this.#samples])
-      for (const series of table.values()) series.kept = this.#names.keeps(this.#names.full(series.name));
-    for (const cell of this.#gauges.values()) cell.kept = this.#names.keeps(this.#names.fullGauge(cell.name));
+    for (const table of [this.#counters, this.#samples, this.#gauges]) for (const series of table.values()) this.#name(series);
+  }
+
+  /** Applies the configured prefix and filter. */
+  #name(series: CounterOrSampleSeries | GaugeCell): void {
+    series.fullName = series instanceof GaugeCell ? this.#names.fullGauge(series.name) : this.#names.full(series.name);
+    series.kept = this.#names.keeps(series.fullName);
   }
 
   counter(name: string, labels: MetricLabels = {}): Counter {
@@ -125,7 +130,7 @@ class MemoryMetrics implements MetricsReader {
         const now = this.#clock.monotonic();
         if (now - this.#epochAt >= intervalMillis) this.#turn(now);
         cell.set(Math.fround(value), this.#epoch, now);
-        if (this.#tap !== undefined) this.#tap("gauge", this.#names.fullGauge(name), labels, value);
+        if (this.#tap !== undefined) this.#tap("gauge", cell.fullName, labels, value);
       },
       remove: (finalValue = Number.NaN) => {
         if (cell.attached) this.#gauges.delete(cell.key);
@@ -136,7 +141,7 @@ class MemoryMetrics implements MetricsReader {
   }
 
   #end(cell: GaugeCell, finalValue: number): void {
-    if (cell.kept && cell.isSet) this.#tap?.("ended", this.#names.fullGauge(cell.name), cell.labels, finalValue);
+    if (cell.kept && cell.isSet) this.#tap?.("ended", cell.fullName, cell.labels, finalValue);
     cell.isSet = false;
   }
 
@@ -144,9 +149,9 @@ class MemoryMetrics implements MetricsReader {
     this.#turn(this.#clock.monotonic());
     const epoch = this.#last === undefined ? this.#epoch : this.#epoch - 1;
     const gauges: MetricGauge[] = [];
-    for (const cell of this.#gauges.values()) {
+    for (const cell of this.#gauges.valuesOf("")) {
       const value = cell.kept ? cell.during(epoch) : undefined;
-      if (value !== undefined) gauges.push({ name: this.#names.fullGauge(cell.name), labels: cell.labels, value });
+      if (value !== undefined) gauges.push({ name: cell.fullName, labels: cell.labels, value });
     }
     return {
       at: this.#last ?? this.#epochWall,
@@ -159,24 +164,24 @@ class MemoryMetrics implements MetricsReader {
   }
 
   totals(): MetricsTotals | undefined {
-    const names = this.#names;
-    const retention = names.settings.prometheusRetention;
+    const retention = this.#names.settings.prometheusRetention;
     if (retention <= 0) return undefined;
     const now = this.#clock.monotonic();
     const shown = (series: CounterOrSampleSeries): boolean =>
       series.kept && series.total().count > 0 && now - series.touchedAt <= retention;
     return {
-      gauges: [...this.#gauges.values()]
+      gauges: this.#gauges
+        .valuesOf("")
         .filter((cell) => cell.kept && cell.isSet && now - cell.touchedAt <= retention)
-        .map((cell) => ({ name: names.fullGauge(cell.name), labels: cell.labels, value: cell.value })),
-      counters: [...this.#counters.values()]
+        .map((cell) => ({ name: cell.fullName, labels: cell.labels, value: cell.value })),
+      counters: this.#counters
+        .valuesOf("")
         .filter(shown)
-        .map((series) => ({ ...series.total(), name: names.full(series.name) })),
-      samples: [...this.#samples.values()].filter(shown).map((series) => ({
-        ...series.total(),
-        name: names.full(series.name),
-        quantiles: series.quantiles(quantileRanks, now),
-      })),
+        .map((series) => series.total()),
+      samples: this.#samples
+        .valuesOf("")
+        .filter(shown)
+        .map((series) => ({ ...series.total(), quantiles: series.quantiles(quantileRanks, now) })),
     };
   }
 
@@ -186,7 +191,7 @@ class MemoryMetrics implements MetricsReader {
     if (now - this.#epochAt >= intervalMillis) this.#turn(now);
     // go-metrics has numbers of 32 bits.
     series.add(Math.fround(value), this.#epoch, now, kind === "sample" && this.#showsPrometheus);
-    if (this.#tap !== undefined) this.#tap(kind, this.#names.full(series.name), series.labels, value);
+    if (this.#tap !== undefined) this.#tap(kind, series.fullName, series.labels, value);
   }
 
   /**
@@ -203,54 +208,52 @@ class MemoryMetrics implements MetricsReader {
     this.#epochAt = now - (wall - this.#epochWall);
   }
 
-  #during(table: ReadonlyMap<string, CounterOrSampleSeries>, epoch: number): MetricAggregate[] {
+  #during(table: OrderedMap<CounterOrSampleSeries>, epoch: number): MetricAggregate[] {
     const found: MetricAggregate[] = [];
     for (const series of table.values()) {
       const aggregate = series.kept ? series.during(epoch) : undefined;
-      if (aggregate !== undefined) found.push({ ...aggregate, name: this.#names.full(aggregate.name) });
+      if (aggregate !== undefined) found.push(aggregate);
     }
     return found;
   }
 
-  #series(table: Map<string, CounterOrSampleSeries>, name: string, labels: MetricLabels): CounterOrSampleSeries {
+  #series(table: OrderedMap<CounterOrSampleSeries>, name: string, labels: MetricLabels): CounterOrSampleSeries {
     const key = keyOf(name, labels);
-    return (
-      table.get(key) ??
-      this.#attach(table, new CounterOrSampleSeries(key, name, labels, this.#names.keeps(this.#names.full(name))))
-    );
+    return table.get(key) ?? this.#attach(table, new CounterOrSampleSeries(key, name, labels));
   }
 
   #cell(name: string, labels: MetricLabels): GaugeCell {
     const key = keyOf(name, labels);
-    const kept = (): boolean => this.#names.keeps(this.#names.fullGauge(name));
-    return this.#gauges.get(key) ?? this.#attach(this.#gauges, new GaugeCell(key, name, labels, kept()));
+    return this.#gauges.get(key) ?? this.#attach(this.#gauges, new GaugeCell(key, name, labels));
   }
 
   /** If there is no room, the series stays detached and counts nothing. */
-  #attach<Kept extends CounterOrSampleSeries | GaugeCell>(table: Map<string, Kept>, series: Kept): Kept {
+  #attach<Kept extends CounterOrSampleSeries | GaugeCell>(table: OrderedMap<Kept>, series: Kept): Kept {
     // Only Prometheus shows a series that has been silent.
     if (this.#size >= seriesCrowded || !this.#showsPrometheus) this.#sweep();
     if (this.#isFull(table)) {
       this.#seriesDropped++;
       return series;
     }
+    this.#name(series);
     series.attached = true;
     table.set(series.key, series);
     return series;
   }
 
   /** Attaches a series that was removed, or that had found no room. */
-  #again<Kept extends CounterOrSampleSeries | GaugeCell>(table: Map<string, Kept>, series: Kept): Kept {
+  #again<Kept extends CounterOrSampleSeries | GaugeCell>(table: OrderedMap<Kept>, series: Kept): Kept {
     const known = table.get(series.key);
     if (known !== undefined) return known;
     if (this.#size >= seriesCrowded) this.#sweep();
     if (this.#isFull(table)) return series;
+    this.#name(series);
     series.attached = true;
     table.set(series.key, series);
     return series;
   }
 
-  #isFull(table: ReadonlyMap<string, unknown>): boolean {
+  #isFull(table: Pick<OrderedMap<unknown>, "size">): boolean {
     return table === this.#gauges ? table.size >= gaugesMax : this.#size >= seriesMax;
   }
 
@@ -263,10 +266,10 @@ class MemoryMetrics implements MetricsReader {
     if (now - this.#sweptAt < intervalMillis) return;
     this.#sweptAt = now;
     for (const table of [this.#counters, this.#samples, this.#gauges] as const) {
-      for (const [key, series] of table) {
+      for (const series of table.valuesOf("")) {
         if (now - series.touchedAt <= silentAfter || !isNamedByClients(series)) continue;
         series.attached = false;
-        table.delete(key);
+        table.delete(series.key);
       }
     }
   }
@@ -285,9 +288,8 @@ function begun(wall: EpochMillis): EpochMillis {
   return Math.floor(wall / intervalMillis) * intervalMillis;
 }
 
+/** Keys sort as in go-metrics, which puts a semicolon between a name and its labels. */
 function keyOf(name: string, labels: MetricLabels): string {
-  return `${name}\0${Object.entries(labels)
-    .map(([label, value]) => `${label}\0${value}`)
-    .sort()
-    .join("\0")}`;
+  const pairs = Object.entries(labels).map(([label, value]) => `${label}\0${value}`);
+  return pairs.length === 0 ? name : `${name};\0${pairs.sort().join("\0")}`;
 }

@@ -87,11 +87,11 @@ describe("ServerCallMetrics", () => {
     await store.write({ kind: "kv" } as never);
     await store.write({ kind: "aclDelete", table: "policies", id: "" });
     await store.renewSession("");
-    assert.deepEqual(labels("method", "allow_stale", "blocking"), [
-      "Catalog.ListNodes true false",
-      "Catalog.ListNodes false true",
-      "KVS.Apply  ",
+    assert.deepEqual(labels("method", "allow_stale", "blocking").sort(), [
       "ACL.PolicyDelete  ",
+      "Catalog.ListNodes false true",
+      "Catalog.ListNodes true false",
+      "KVS.Apply  ",
       "Session.Renew  ",
     ]);
   });
