@@ -68,7 +68,7 @@ export class CheckResults {
     if (syncUrgency === "now") this.#cancelDeferred(checkId);
     const ttl = this.#runner()?.definitionOf(checkId)?.ttl ?? 0;
     if (ttl > 0 && this.#savesTtlStates && !this.#runner()?.persistsStatuses)
-      this.#ttlStates.save(checkId, { status, output, expires: this.#options.clock.wall() + ttl });
+      this.#ttlStates.save(checkId, { status, output, ttl }, this.#options.clock.wall());
   }
 
   reportCannotRun(id: string, reason: string): void {

@@ -4,13 +4,24 @@
  * An update takes effect at once, whatever the disk does. Its answer waits for the write if the
  * status or the output is new, or if the last write has failed. Any other heartbeat only moves the
  * end of the TTL, and does not wait. Each check has at most one write in the queue.
+ *
+ * If heartbeats are frequent, the file gets a later end than the true one, so that the next ones
+ * need no write. A restart therefore never finds the state of a healthy check expired, and accepts
+ * that of a silent check for at most `leadMax`, or one TTL if that is shorter, beyond its true end.
  */
-import type { EpochMillis } from "../../base/types/ids.ts";
+import type { EpochMillis, Millis } from "../../base/types/ids.ts";
 import type { GroupCommit } from "./group-commit.ts";
 
-interface TtlState {
+const leadMax: Millis = 60_000;
+
+interface TtlUpdate {
   readonly status: string;
   readonly output: string;
+  readonly ttl: Millis;
+}
+
+interface TtlState extends Omit<TtlUpdate, "ttl"> {
+  /** The end of the TTL in the file. */
   readonly expires: EpochMillis;
   /** The write that has not begun yet. It takes the latest state. */
   queued: Promise<void> | undefined;
@@ -27,10 +38,18 @@ export class TtlStateWriter {
     this.#commits = commits;
   }
 
-  save(id: string, { status, output, expires }: Pick<TtlState, "status" | "output" | "expires">): void {
+  save(id: string, { status, output, ttl }: TtlUpdate, now: EpochMillis): void {
     const earlier = this.#states.get(id);
-    const queued = earlier?.queued ?? this.#queue(id);
     const isSame = earlier?.status === status && earlier.output === output && !earlier.hasFailed;
+    const lead = Math.min(ttl, leadMax);
+    let expires = now + ttl;
+    // The file can also be too far ahead, if the clock was set back or the TTL was shortened.
+    if (isSame && Math.abs(expires - earlier.expires) <= lead) {
+      if (expires <= earlier.expires) return;
+      expires += lead;
+    }
+
+    const queued = earlier?.queued ?? this.#queue(id);
     this.#states.set(id, { status, output, expires, queued, written: isSame ? earlier.written : queued, hasFailed: false });
   }
 

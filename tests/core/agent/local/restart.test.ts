@@ -50,6 +50,42 @@ describe("a restart", () => {
     assert.equal((await restart(second, {}, 1)).servers.rows, "web c=critical");
   });
 
+  async function sendHeartbeats({ local, clock }: Agent, count: number): Promise<void> {
+    for (let sent = 0; sent < count; sent++) {
+      clock.skip(10_000);
+      await local.updateTtl("c", "passing", "fine");
+      await settle();
+    }
+  }
+
+  it("unchanged heartbeats write the TTL state at most once a minute", async () => {
+    const agent = await agentWithWeb();
+    let writes = 0;
+    agent.disk.before = () => void writes++;
+    await sendHeartbeats(agent, 7);
+    assert.equal(writes, 1);
+    await sendHeartbeats(agent, 1);
+    assert.equal(writes, 2);
+  });
+
+  for (const heartbeats of [1, 7])
+    for (const [downtime, status] of [
+      [hour - 1, "passing"],
+      [hour + 60_000, "critical"],
+    ] as const)
+      it(`a check with a TTL of an hour is ${status} after ${heartbeats} heartbeats and a downtime of ${downtime} ms`, async () => {
+        const agent = await agentWithWeb();
+        await sendHeartbeats(agent, heartbeats);
+        assert.equal((await restart(agent, {}, downtime)).servers.rows, `web c=${status}`);
+      });
+
+  it("a heartbeat after a check's TTL was shortened also shortens its persisted state", async () => {
+    const agent = await agentWithWeb();
+    await agent.local.registerCheck(ttlCheck("c", { serviceId: "web", ttl: 30_000 }));
+    await sendHeartbeats(agent, 1);
+    assert.equal((await restart(agent, {}, 30_000)).servers.rows, "web c=critical");
+  });
+
   it("a check that is removed and registered again in one batch inherits no TTL state", async () => {
     const agent = await agentWithWeb();
     const { local, disk } = agent;
