@@ -11,7 +11,13 @@ import { nodeFileSystem } from "../../adapters/ports/node-api/storage/file-syste
 import { NodeFileStore } from "../../adapters/ports/node-api/storage/files.ts";
 import { createClock } from "../../adapters/ports/node-api/system/clock.ts";
 import { ExhaustionRetrier } from "../../adapters/ports/node-api/system/resource-exhaustion.ts";
-import { withSafeName, withSafeOpen, withSafeSocket, withSafeTarget } from "../../adapters/ports/node-api/system/safe-path.ts";
+import {
+  withCheckedDirectory,
+  withSafeName,
+  withSafeOpen,
+  withSafeSocket,
+  withSafeTarget,
+} from "../../adapters/ports/node-api/system/safe-path.ts";
 import { text, utf8 } from "../../core/base/bytes.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { createDirectories, needsWeakUser, weakUser } from "../support/weak-user.ts";
@@ -102,6 +108,28 @@ describe("root in another user's directory", needsWeakUser, () => {
     await fs.chown(data, 0, 0);
     await fs.chmod(data, 0o1777);
     await assert.rejects(files.get("serf/key"), /in a directory that all users share/);
+  });
+
+  it("a file store checks a directory again at each write, because root may have given it away", async () => {
+    const { data, plant, assertVaultUntouched } = createDirectories();
+    await fs.chown(data, 0, 0);
+    const files = new NodeFileStore(data, []);
+    await files.put("serf/key", content);
+
+    await fs.chown(data, weakUser, weakUser);
+    plant("mv serf moved; ln -s ../vault serf");
+    await assert.rejects(files.put("serf/secret", content), foreignLink);
+    assertVaultUntouched();
+  });
+
+  it("a checked directory that another user can replace is checked again at each call", async () => {
+    const { data, plant, assertVaultUntouched } = createDirectories();
+    plant("mkdir serf");
+    await withCheckedDirectory(join(data, "serf"), async () => {
+      plant("mv serf moved; ln -s ../vault serf");
+      await assert.rejects(nodeFileSystem.unlink(join(data, "serf/secret")), foreignLink);
+    });
+    assertVaultUntouched();
   });
 
   it("root reports a loop of links as the system does", async () => {

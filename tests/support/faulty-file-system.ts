@@ -64,6 +64,7 @@ export class FaultyFileSystem implements FileSystem {
       options === undefined ? nodeFileSystem.readdir(path) : nodeFileSystem.readdir(path, options);
     return this.#call("look", list);
   }) as unknown as FileSystem["readdir"];
+  readonly inDirectory = nodeFileSystem.inDirectory;
   readonly readSmall: FileSystem["readSmall"] = (path, bytesMax) =>
     this.#call("look", () => nodeFileSystem.readSmall(path, bytesMax));
   readonly rename: FileSystem["rename"] = (from, to) => this.#call("change", () => nodeFileSystem.rename(from, to));

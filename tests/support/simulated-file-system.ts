@@ -55,6 +55,7 @@ export class SimulatedFileSystem {
         ...Array.from(this.#filesIn(resolve(path)).list(), (name) => ({ name, isDirectory: () => false })),
         ...this.#foldersIn(resolve(path)).map(([folder]) => ({ name: basename(folder), isDirectory: () => true })),
       ]),
+    inDirectory: (_directory: string, use: () => Promise<unknown>) => use(),
     readSmall: (path: string) => this.#call(() => this.#holderOf(path).read(basename(path))),
     rename: (from: string, to: string) => this.#change(() => this.#holderOf(from).rename(basename(from), basename(to))),
     unlink: (path: string) => this.#change(() => this.#holderOf(path).remove(basename(path))),

@@ -9,17 +9,20 @@ import { AgentError } from "../../../../core/base/errors/errors.ts";
 import { errnoOf, goErrorText } from "../system/go-errors.ts";
 import { isGranted } from "../system/permissions.ts";
 import type { ExhaustionRetrier } from "../system/resource-exhaustion.ts";
-import { withSafeName, withSafeOpen, withSafeTarget } from "../system/safe-path.ts";
+import { withCheckedDirectory, withSafeName, withSafeOpen, withSafeTarget } from "../system/safe-path.ts";
 import { denoFiles, withBackgroundWrites } from "./deno-files.ts";
 import { withFullSync } from "./full-sync.ts";
 
 export type FileSystem = Pick<typeof fs, "mkdir" | "open" | "readdir" | "rename" | "statfs" | "unlink"> & {
   readonly readSmall: (path: string, bytesMax: number) => Promise<Bytes>;
+  /** Runs an operation that makes several calls in one directory. */
+  readonly inDirectory: typeof withCheckedDirectory;
 };
 export type FileHandle = Awaited<ReturnType<FileSystem["open"]>>;
 
 /** With these calls, another user cannot redirect root: see safe-path.ts. */
 export const nodeFileSystem: FileSystem = {
+  inDirectory: withCheckedDirectory,
   mkdir: ((path: string, options) => withSafeName(path, (safe) => fs.mkdir(safe, options))) as FileSystem["mkdir"],
   open: withSafeOpen(openForRuntime()),
   readdir: ((path: string, options: { withFileTypes: true }) =>
@@ -54,6 +57,7 @@ export function retryingFileSystem(fileSystem: FileSystem, resourceExhaustion: E
     return (...args: Args) => resourceExhaustion.retryForFile(use, () => call.apply(fileSystem, args));
   };
   return {
+    inDirectory: fileSystem.inDirectory,
     mkdir: retrying(fileSystem.mkdir) as FileSystem["mkdir"],
     // A lock that is already held is a result that the caller needs at once, so it is not retried.
     open: (path, flags, mode) =>

@@ -193,7 +193,7 @@ export class NodeFileStore implements FileStore {
       await before?.catch(() => undefined); // its own caller gets this error
       await this.#sweepOnce(dirname(path));
       try {
-        await change(path);
+        await this.#fileSystem.inDirectory(dirname(path), () => change(path));
       } catch (error) {
         throw storageFailed(`${act} ${path}`, error);
       }

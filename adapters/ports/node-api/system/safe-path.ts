@@ -54,7 +54,7 @@ export async function openSafeName(path: string): Promise<SafePath> {
 
 /** Like {@link openSafeName}, for the duration of `use`. */
 export async function withSafeName<Result>(path: string, use: (path: string) => Promise<Result>): Promise<Result> {
-  if (!isRoot()) return use(path);
+  if (!isRoot() || checkedDirectories.has(path.slice(0, path.lastIndexOf("/") + 1))) return use(path);
   const name = await openSafeName(path);
   return use(name.path).finally(name.close);
 }
@@ -68,11 +68,32 @@ export async function withSafeTarget<Result>(
   use: (path: string) => Promise<Result>,
   { blocks = false }: { readonly blocks?: boolean } = {},
 ): Promise<Result> {
-  if (!isRoot()) return use(path);
+  if (!isRoot() || checkedDirectories.has(`${path}/`)) return use(path);
   return withResolver(new Resolver(path, blocks), async (resolver) => {
     const target = existing(await resolver.findTarget());
     return use(resolver.choose(target.path));
   });
+}
+
+/** The directories of running calls of {@link withCheckedDirectory}, each with a final slash. */
+const checkedDirectories = new Set<string>();
+
+/**
+ * For an operation that makes several calls in one directory. If only root can change the names
+ * that lead there, they are looked up once, and not again for each call. Nothing is remembered
+ * after `use`, because root may give a directory to another user.
+ */
+export async function withCheckedDirectory<Result>(directory: string, use: () => Promise<Result>): Promise<Result> {
+  const path = `${directory}/`;
+  if (!isRoot() || checkedDirectories.has(path)) return use();
+  const isSafe = await withResolver(new Resolver(path), async (resolver) => {
+    await resolver.findTarget();
+    return !resolver.hasReplaceableName;
+  }).catch(() => false); // each call reports the error itself
+  if (!isSafe) return use();
+
+  checkedDirectories.add(path);
+  return use().finally(() => checkedDirectories.delete(path));
 }
 
 /**
