@@ -6,7 +6,7 @@ import { generateKeyPairSync } from "node:crypto";
 import { gunzipSync } from "node:zlib";
 import { createRuntime } from "../../adapters/runtimes/node/runtime.ts";
 import { type Encodable, Float } from "../../core/formats/codec/msgpack.ts";
-import { dryRunRestore, verifyArchive } from "../../core/interfaces/archive/verify.ts";
+import { dryRunRestore, verifyArchive, verifyBackup } from "../../core/interfaces/archive/verify.ts";
 import { encodeTime } from "../../core/interfaces/endpoints/wire/values.ts";
 import { RpcClient } from "../../core/protocols/rpc/client.ts";
 import { aclConfig, managementSecret } from "../support/acl.ts";
@@ -213,6 +213,7 @@ class Server {
       yield new Uint8Array(gunzipSync(file));
     }
     await dryRunRestore(runtime.crypto, archive, await verifyArchive(runtime.crypto, archive));
+    await verifyBackup(runtime.crypto, archive);
     return file;
   }
 

@@ -2,6 +2,7 @@
  * Saves the whole state as a file and restores it. Servers use this for `consul snapshot`.
  *
  *   save     catalog ──two equal snapshots──► read the first for its size and hash ──► stream the second into the archive
+ *                                           (a small state is kept, and the second is not read)
  *   restore  archive ──read once to verify it──► restoreBegin ──read again──► restoreChunk… ──► restoreEnd
  *
  * A restore goes through the Raft log like any write. So it is durable, has the same result on
@@ -19,6 +20,7 @@ import type { Compression } from "../../ports/compression.ts";
 import { type Clock, type Crypto, type Logger, uuid } from "../../ports/mod.ts";
 import type { RaftServer } from "../../protocols/raft/messages.ts";
 import { piecesInTurns } from "../../scheduling/limits/turns.ts";
+import { heldResponseBytesMax } from "../../scheduling/limits/work-limits.ts";
 import { type WatchMemory, withTransferLimits } from "../../scheduling/time/transfer.ts";
 import type { Catalog } from "../../state/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../state/catalog/model/commands.ts";
@@ -82,6 +84,13 @@ interface ArchiveRestore {
   readonly isComplete?: boolean;
 }
 
+interface MeasuredState {
+  readonly size: number;
+  readonly sha256: Bytes;
+  /** The encoded state, unless it is too large to keep. */
+  readonly held: readonly Bytes[] | undefined;
+}
+
 export class Archiver {
   readonly #options: ArchiverOptions;
   #saves = 0;
@@ -124,7 +133,9 @@ export class Archiver {
       const hasNewerConsulInWan = this.#options.hasNewerConsulInWan?.() === true;
       const stateOf = (copy: 0 | 1) => this.#inTurns(taken[copy] as CatalogSnapshot, hasNewerConsulInWan);
       const wall = clock.wall();
-      const { size, sha256 } = await this.#measure(stateOf(0));
+      const { size, sha256, held } = await this.#measure(stateOf(0));
+      if (held !== undefined) taken[1]?.release();
+      const state = held === undefined ? stateOf(1) : piecesInTurns(clock, held);
       const { term } = raft;
       const id = `${term}-${index}-${wall}`;
       const archiveMeta = { version: 1, id, index, logIndex, term, servers: raft.servers(), size, release: proconsulVersion };
@@ -133,7 +144,7 @@ export class Archiver {
         ...withTransferLimits(
           clock,
           {
-            content: writeArchive(crypto, archiveMeta, sha256, wall / 1000, stateOf(1)),
+            content: writeArchive(crypto, archiveMeta, sha256, wall / 1000, state),
             release,
           },
           watchMemory,
@@ -197,16 +208,19 @@ export class Archiver {
     }
   }
 
-  async #measure(state: AsyncIterable<Bytes>): Promise<{ readonly size: number; readonly sha256: Bytes }> {
+  async #measure(state: AsyncIterable<Bytes>): Promise<MeasuredState> {
     const hash = this.#options.crypto.sha256();
     let size = 0;
+    let held: Bytes[] | undefined = [];
     for await (const piece of state) {
       hash.update(piece);
       size += piece.length;
+      if (size > heldResponseBytesMax) held = undefined;
+      held?.push(piece);
       if (size > stateBytesMax)
         throw new AgentError("too-large", { message: `Cannot save a snapshot: the state exceeds ${stateBytesMax} bytes` });
     }
-    return { size, sha256: hash.digest() };
+    return { size, sha256: hash.digest(), held };
   }
 
   async *#inTurns(snapshot: CatalogSnapshot, hasNewerConsulInWan: boolean): AsyncGenerator<Bytes> {

@@ -8,7 +8,7 @@
  */
 
 import { type Bytes, emptyBytes, strictText, text } from "../../base/bytes.ts";
-import { AgentError, rejected } from "../../base/errors/errors.ts";
+import { AgentError, hasErrorCode, rejected } from "../../base/errors/errors.ts";
 import type { LogIndex } from "../../base/types/ids.ts";
 import { Fields, textOf } from "../../formats/codec/fields.ts";
 import { isMap, Malformed, type Value } from "../../formats/codec/msgpack.ts";
@@ -107,9 +107,10 @@ export interface StateSummary {
 
 /**
  * Reads a state to its end. Throws `rejected` if it is malformed, or if it holds something that can
- * neither be restored nor be left behind safely.
+ * neither be restored nor be left behind safely. `onRow` gets the rows in the order of the file,
+ * except for the CA and the table indexes, with the last index that is known by then.
  */
-export async function scanState(source: ByteSource): Promise<StateSummary> {
+export async function scanState(source: ByteSource, onRow?: (row: Row, lastIndex: LogIndex) => void): Promise<StateSummary> {
   const reader = new RecordReader(source);
   let lastIndex = await reader.head();
   let kvIndex = 0;
@@ -142,6 +143,7 @@ export async function scanState(source: ByteSource): Promise<StateSummary> {
       lastIndex = Math.max(lastIndex, index);
       if (row[0] === "authMethods") firstRows.push(keep(row));
       if (row[0] === "intentions") raise(topics.intentions, index);
+      onRow?.(row, lastIndex);
     }
     if (type !== recordType.index) return true;
     const fields = new Fields(value);
@@ -196,8 +198,7 @@ export async function* translateState(
   const writer = new SnapshotWriter();
   const write = ([table, row]: Row): readonly Bytes[] => {
     onRow?.([table, row]);
-    const token = table === "tokens" ? (row as TokenRecord) : undefined;
-    return writer.row(table, token ? { ...token, secretHash: hashSecret(crypto, token.secret) } : row, sizeOf(row));
+    return writer.row(table, withSecretHash([table, row], crypto), sizeOf(row));
   };
   yield writer.begin(summary);
   for (const index of summary.indexes) yield* write(["indexes", index]);
@@ -205,6 +206,13 @@ export async function* translateState(
   for (let record = await reader.next(translate); record !== undefined; record = await reader.next(translate))
     for (const row of record.rows ?? []) if (row[0] !== "authMethods") for (const frame of write(row)) yield frame;
   yield* writer.end();
+}
+
+/** Returns a row as the catalog stores it. An archive has no hashes of tokens' secrets. */
+export function withSecretHash([table, row]: Row, crypto: Crypto): unknown {
+  if (table !== "tokens") return row;
+  const token = row as TokenRecord;
+  return { ...token, secretHash: hashSecret(crypto, token.secret) };
 }
 
 /** Throws `Malformed`, or `rejected` for a record that must not be left behind. */
@@ -353,6 +361,8 @@ function namesIn(value: Value | undefined): string {
 }
 
 function withLocation(where: string, error: unknown): unknown {
+  // The checks of the catalog name the row themselves.
+  if (hasErrorCode(error, "snapshot-corrupt")) return error;
   if (!(error instanceof Malformed || error instanceof AgentError)) return error;
   return rejected(`Cannot restore the snapshot because of ${where}: ${error.message}`);
 }

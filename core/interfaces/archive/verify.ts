@@ -2,6 +2,7 @@
 
 import { type ByteContent, type Bytes, piecesOf, readWhole } from "../../base/bytes.ts";
 import { messageOf, rejected } from "../../base/errors/errors.ts";
+import type { LogIndex } from "../../base/types/ids.ts";
 import { Pipe } from "../../formats/codec/pipe.ts";
 import type { ByteSource } from "../../formats/codec/value-stream.ts";
 import { migrateState } from "../../migrations/archive.ts";
@@ -9,13 +10,14 @@ import type { Compression } from "../../ports/compression.ts";
 import type { Clock, Crypto, Runtime } from "../../ports/mod.ts";
 import type { StateSize } from "../../state/capacity/state-size.ts";
 import { SnapshotReader } from "../../state/catalog/snapshot/snapshot.ts";
+import { SnapshotWriter } from "../../state/catalog/snapshot/writer.ts";
 import { Tables } from "../../state/catalog/tables/tables.ts";
 import { Watches } from "../../state/catalog/tables/watch.ts";
 import { entryUnsupportedByConsul18 } from "./consul-entries.ts";
 import type { Row } from "./consul-records.ts";
 import { type ArchiveMeta, decompressArchive, readArchive, stateBytesMax, writeArchive } from "./format.ts";
 import { type StoredRecord, visitRecords } from "./inspect.ts";
-import { type StateSummary, scanState, translateState } from "./read-state.ts";
+import { type StateSummary, scanState, translateState, withSecretHash } from "./read-state.ts";
 
 /** Returns the uncompressed archive from its start, each time that it is called. */
 export type ArchiveSource = () => AsyncIterable<Bytes>;
@@ -38,11 +40,15 @@ export interface VerifiedArchive {
 }
 
 /** Reads an archive to its end. Throws `rejected` with Consul's text if it is corrupt. */
-export async function verifyArchive(crypto: Crypto, archive: ArchiveSource): Promise<VerifiedArchive> {
+export async function verifyArchive(
+  crypto: Crypto,
+  archive: ArchiveSource,
+  onRow?: Parameters<typeof scanState>[1],
+): Promise<VerifiedArchive> {
   const { meta, result } = await readStoredState(crypto, archive(), async (source) => {
     // An error of the whole archive takes precedence over an error in its state. So the archive is
     // always read to its end.
-    const found = await scanState(migrateState(source, crypto)).then(
+    const found = await scanState(migrateState(source, crypto), onRow).then(
       (summary) => ({ summary }),
       (restoreError: unknown) => ({ summary: undefined, restoreError }),
     );
@@ -117,11 +123,11 @@ export async function dryRunRestore(
   visit?: (row: Row) => void,
   size?: StateSize,
 ): Promise<readonly string[]> {
-  const entries: Row[] = [];
+  const entries = new EntriesUnsupportedByConsul18();
   const onRow = (row: Row): void => {
     visit?.(row);
     size?.add(row);
-    if (row[0] === "configEntries" || row[0] === "intentions") entries.push(row);
+    entries.add(row);
   };
   await readAsCatalogSnapshot(crypto, archive, { ...verified, onRow }, async (frames) => {
     const reader = new SnapshotReader(new Tables(new Watches()), "check-only");
@@ -131,9 +137,58 @@ export async function dryRunRestore(
     }
     reader.finish();
   });
-  const names = [...new Set(entries.flatMap((row) => entryUnsupportedByConsul18(row) ?? []))];
-  const hasIntentionEntries = verified.summary?.hasSystemMetadata && entries.some(([table]) => table === "intentions");
-  return names.length === 0 && hasIntentionEntries ? ["service-intentions"] : names;
+  return entries.names(verified.summary);
+}
+
+export interface CheckedBackup {
+  readonly meta: ArchiveMeta;
+  /** The config entries that Consul 1.8 crashes on, as "KIND/NAME". */
+  readonly unsupportedEntries: readonly string[];
+}
+
+/**
+ * Verifies an archive, and its rows as a restore would, in one pass. Of a file that Consul wrote,
+ * only the checksums count: it is a good backup of Consul, even if Proconsul cannot restore it.
+ */
+export async function verifyBackup(crypto: Crypto, archive: ArchiveSource): Promise<CheckedBackup> {
+  const reader = new SnapshotReader(new Tables(new Watches()), "check-only");
+  const entries = new EntriesUnsupportedByConsul18();
+  const check = (row: Row, lastIndex: LogIndex): void => {
+    reader.pushRow(row[0], withSecretHash(row, crypto), lastIndex);
+    entries.add(row);
+  };
+
+  // Only these rows can come before one that they name, which is their auth method.
+  const deferred: Row[] = [];
+  const { meta, summary, restoreError } = await verifyArchive(crypto, archive, (row, lastIndex) => {
+    if (row[0] === "tokens" || row[0] === "bindingRules") deferred.push(row);
+    else check(row, lastIndex);
+  });
+  if (meta.release === undefined) return { meta, unsupportedEntries: [] };
+  if (summary === undefined) throw restoreError;
+
+  // These parts are complete only at the end of the file.
+  reader.push(new SnapshotWriter().begin(summary));
+  for (const index of summary.indexes) check(["indexes", index], summary.lastIndex);
+  for (const row of summary.firstRows) if (row[0] === "ca") check(row, summary.lastIndex);
+  for (const row of deferred) check(row, summary.lastIndex);
+  return { meta, unsupportedEntries: entries.names(summary) };
+}
+
+class EntriesUnsupportedByConsul18 {
+  readonly #names = new Set<string>();
+  #hasIntentions = false;
+
+  add(row: Row): void {
+    const name = entryUnsupportedByConsul18(row);
+    if (name !== undefined) this.#names.add(name);
+    this.#hasIntentions ||= row[0] === "intentions";
+  }
+
+  names(summary: StateSummary | undefined): readonly string[] {
+    const hasIntentionEntries = this.#hasIntentions && summary?.hasSystemMetadata === true;
+    return this.#names.size === 0 && hasIntentionEntries ? ["service-intentions"] : [...this.#names];
+  }
 }
 
 /** Calls `visit` with each record as it is stored. The checksums are compared only at the end. */

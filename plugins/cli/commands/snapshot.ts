@@ -2,8 +2,8 @@
 
 import { type ByteContent, type Bytes, toHex } from "../../../core/base/bytes.ts";
 import { passVerified, piecesWrittenBy } from "../../../core/formats/codec/pipe.ts";
-import { type ArchiveMeta, archiveBytesMax } from "../../../core/interfaces/archive/format.ts";
-import { type ArchiveFile, dryRunRestore, openArchive, verifyArchive } from "../../../core/interfaces/archive/verify.ts";
+import { archiveBytesMax } from "../../../core/interfaces/archive/format.ts";
+import { type ArchiveFile, type CheckedBackup, openArchive, verifyBackup } from "../../../core/interfaces/archive/verify.ts";
 import { type Api, type ApiRequest, openApi } from "../api/api.ts";
 import { fieldsOf, fieldText } from "../api/fields.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
@@ -95,21 +95,19 @@ function download(api: Api, receiveHead: NonNullable<ApiRequest["receiveHead"]>)
 }
 
 /** A device cannot be read back, so the file is verified on its way. */
-async function writeToDevice({ host, crypto, compression }: CliContext, file: string, content: AsyncIterable<Bytes>) {
+async function writeToDevice(context: CliContext, file: string, content: AsyncIterable<Bytes>) {
+  const { host } = context;
   const verify = async (passing: AsyncIterable<Bytes>): Promise<void> => {
-    const { meta, restoreError } = await verifyArchive(
-      crypto,
-      openArchive(() => passing, compression),
-    );
-    if (meta.release !== undefined && restoreError !== undefined) throw restoreError;
+    const checked = verifySnapshot(context, () => passing);
+    await orFail("Error verifying snapshot", checked);
   };
-  const verified = passVerified(content, (passing) => orFail("Error verifying snapshot", verify(passing)));
+  const verified = passVerified(content, verify);
   if (file === standardOutput) for await (const piece of verified) host.stdout(piece);
   else await orFail("Error writing snapshot", host.writeFile(file, verified));
 }
 
 /** The new file takes the name only when it is complete and verified. */
-export async function saveVerifiedSnapshot(context: CliContext, file: string, content: ByteContent): Promise<CheckedSnapshot> {
+export async function saveVerifiedSnapshot(context: CliContext, file: string, content: ByteContent): Promise<CheckedBackup> {
   const { host, crypto } = context;
   // Nobody can foresee this name, so it meets no other file, and none can be put in its way.
   const unverified = `${file}.${toHex(crypto.randomBytes(8))}.unverified`;
@@ -165,28 +163,15 @@ export async function readSnapshotFile(context: CliContext, file: string): Promi
   return orFail(failed, context.host.readFile(file));
 }
 
-/**
- * Verifies a whole snapshot file, and its rows as a restore would. Rejects with Consul's text if it
- * is corrupt. Of a file that Consul wrote, only the checksums count: it is a good backup of Consul,
- * even if Proconsul cannot restore it.
- */
-export async function verifySnapshot({ crypto, compression }: CliContext, file: ArchiveFile): Promise<CheckedSnapshot> {
-  const archive = openArchive(file, compression);
-  const verified = await verifyArchive(crypto, archive);
-  const isOurs = verified.meta.release !== undefined;
-  return { meta: verified.meta, unsupportedEntries: isOurs ? await dryRunRestore(crypto, archive, verified) : [] };
-}
-
-interface CheckedSnapshot {
-  readonly meta: ArchiveMeta;
-  /** The config entries that Consul 1.8 crashes on, as "KIND/NAME". */
-  readonly unsupportedEntries: readonly string[];
+/** Rejects with Consul's text if the file is corrupt. */
+export function verifySnapshot({ crypto, compression }: CliContext, file: ArchiveFile): Promise<CheckedBackup> {
+  return verifyBackup(crypto, openArchive(file, compression));
 }
 
 /** The note lists at most so many entries. */
 const entriesShownMax = 20;
 
-export function warnOfUnsupportedEntries(context: CliContext, { unsupportedEntries }: CheckedSnapshot): void {
+export function warnOfUnsupportedEntries(context: CliContext, { unsupportedEntries }: CheckedBackup): void {
   if (unsupportedEntries.length === 0) return;
   const names =
     unsupportedEntries.slice(0, entriesShownMax).join(", ") + (unsupportedEntries.length > entriesShownMax ? ", …" : "");

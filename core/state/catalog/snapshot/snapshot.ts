@@ -329,6 +329,12 @@ export class SnapshotReader {
     this.#size = bytes.length - at;
   }
 
+  /** Takes a row that is in no frame. Its indexes must not exceed `lastIndex`. */
+  pushRow(table: string, row: unknown, lastIndex: LogIndex): void {
+    this.#lastIndex = lastIndex;
+    this.#readRows(table, [row]);
+  }
+
   /**
    * Returns what was read of an unfinished restore since the last call. It is not kept until the
    * end, because it can be as large as everything else.

@@ -10,16 +10,16 @@ import { type Bytes, concat, piecesOf, readWhole, utf8 } from "../../../../core/
 import { AgentError, messageOf } from "../../../../core/base/errors/errors.ts";
 import type { SavedSnapshot } from "../../../../core/interfaces/api/archive.ts";
 import { Archiver, LocalSnapshotApi } from "../../../../core/interfaces/archive/archive.ts";
-import { dryRunRestore, verifyArchive } from "../../../../core/interfaces/archive/verify.ts";
+import { verifyBackup } from "../../../../core/interfaces/archive/verify.ts";
 import type { Logger } from "../../../../core/ports/telemetry.ts";
-import { turnMax } from "../../../../core/scheduling/limits/work-limits.ts";
+import { heldResponseBytesMax, turnMax } from "../../../../core/scheduling/limits/work-limits.ts";
 import { transferStallMax, transferTimeMax } from "../../../../core/scheduling/time/transfer.ts";
 import { Catalog } from "../../../../core/state/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../../core/state/catalog/model/commands.ts";
 import { parseEntry } from "../../../../core/state/connect/entry-rules.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { createLeader } from "../../../support/leader.ts";
-import { registration } from "../../../support/registration.ts";
+import { registration, serviceFields } from "../../../support/registration.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 
 const logger: Logger = { log: () => {}, enabled: () => false, child: () => logger };
@@ -120,11 +120,41 @@ describe("snapshot save and restore", () => {
       const source = async function* () {
         yield archive;
       };
-      return dryRunRestore(crypto, source, await verifyArchive(crypto, source));
+      return (await verifyBackup(crypto, source)).unsupportedEntries;
     };
     assert.deepEqual(await unsupportedByConsul18(), []);
     world.hasNewerConsulInWan = true;
     assert.deepEqual(await unsupportedByConsul18(), ["service-intentions"]);
+  });
+
+  it("verifyBackup rejects a row that names a missing record, in a single pass over the archive", async () => {
+    const world = new World();
+    world.apply(registration("n1", { service: serviceFields("web") }));
+    const takeSnapshot = world.catalog.snapshot.bind(world.catalog);
+    world.catalog.snapshot = (reader) => {
+      const snapshot = takeSnapshot(reader);
+      return { ...snapshot, tables: { ...snapshot.tables, nodes: [] } };
+    };
+    const archive = await world.archive();
+    let passes = 0;
+    async function* source() {
+      passes++;
+      yield archive;
+    }
+    await assert.rejects(verifyBackup(createCrypto(), source), {
+      message: /^Cannot restore the catalog: the row "n1" "web" of services names a node that does not exist/,
+    });
+    assert.equal(passes, 1);
+  });
+
+  it("a state that is too large to be held in memory is saved completely", async () => {
+    const world = new World();
+    for (let at = 0; at < 40; at++) world.apply(set(`key${at}`, "x".repeat(500_000)));
+    const archive = await world.archive();
+    async function* source() {
+      yield archive;
+    }
+    assert.ok((await verifyBackup(createCrypto(), source)).meta.size > heldResponseBytesMax);
   });
 
   it("snapshot save allows three at a time and frees a slot on release", async () => {
