@@ -102,11 +102,11 @@ export class OrderedMap<Value> {
 
   /**
    * Visits the entries whose key starts with `prefix` ("" for all), in order. `visit` must not
-   * change the map.
+   * change the map. Keys before `from`, which starts with `prefix`, are skipped.
    */
-  scan(prefix: string, visit: Visit<Value>): void {
+  scan(prefix: string, visit: Visit<Value>, from = prefix): void {
     const pair: (string | Value)[] = [];
-    const entries = this.#tree.entries(prefix, pair) as IterableIterator<[string, Value]>;
+    const entries = this.#tree.entries(from, pair) as IterableIterator<[string, Value]>;
     for (let next = entries.next(); next.done !== true; next = entries.next()) {
       const key = next.value[0];
       if (!key.startsWith(prefix)) return;

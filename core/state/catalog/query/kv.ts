@@ -39,37 +39,57 @@ export function kvList(
   return kvListing(tables, prefix, latest, result);
 }
 
-export function kvKeys(
-  tables: Tables,
-  { prefix, separator }: QueryOf<"kvKeys">,
-  resultFilter?: ResultFilter,
-): Evaluation<readonly string[]> {
+export function kvKeys(tables: Tables, query: QueryOf<"kvKeys">, resultFilter?: ResultFilter): Evaluation<readonly string[]> {
   const result: string[] = [];
-  let latest = 0;
-  const shownFor = keyGroups(prefix, separator);
-  tables.kv.scanKeys(prefix, (key, modifyIndex) => {
-    if (modifyIndex > latest) latest = modifyIndex;
-    const shown = resultFilter?.key(key, modifyIndex) === false ? undefined : shownFor(key);
-    if (shown !== undefined) result.push(shown);
-  });
-  return kvListing(tables, prefix, latest, result);
+  const names = keyNames(tables.kv, query, { resultFilter });
+  let next = names.next();
+  for (; next.done !== true; next = names.next()) if (next.value !== undefined) result.push(next.value);
+  return kvListing(tables, query.prefix, next.value, result);
 }
 
+/** Sorts after all other characters, so a scan from there skips the rest of a folder. */
+const lastCharacter = "\u{10ffff}";
+
 /**
- * Returns a function that must be called with each key in order. It returns the text that a listing
- * shows for the key, or undefined. With a separator, the keys of a group are shown once, at the
- * first of them, up to the separator.
+ * Yields the names that a listing shows, or undefined for a pause. With a separator, the keys of a
+ * folder are shown once, up to the separator. Returns the latest ModifyIndex of the keys that it
+ * has visited, which are all unless `skipsFolders` is set.
  */
-function keyGroups(prefix: string, separator: string): (key: string) => string | undefined {
-  if (separator === "") return (key) => key;
-  let group: string | undefined;
-  return (key) => {
-    // Keys come in order, so the keys of a group follow one another.
-    if (group !== undefined && key.startsWith(group)) return undefined;
-    const end = key.indexOf(separator, prefix.length);
-    group = end < 0 ? undefined : key.slice(0, end + separator.length);
-    return group ?? key;
+function* keyNames(
+  table: Pick<FrozenKv, "scanKeys">,
+  { prefix, separator }: QueryOf<"kvKeys">,
+  { resultFilter, skipsFolders = false }: { readonly resultFilter: ResultFilter | undefined; readonly skipsFolders?: boolean },
+): Generator<string | undefined, LogIndex> {
+  const names: string[] = [];
+  let latest = 0;
+  let visited = 0;
+  let folder: string | undefined;
+  /** Where the next scan begins. Undefined after the last key. */
+  let from: string | undefined = prefix;
+
+  const visit = (key: string, modifyIndex: LogIndex): boolean => {
+    // Keys come in order, so the keys of a folder follow one another.
+    const isInFolder = folder !== undefined && key.startsWith(folder);
+    if (isInFolder && skipsFolders && !key.startsWith(folder + lastCharacter)) from = folder + lastCharacter;
+    else if (++visited % silentRowsMax === 0) from = key;
+    if (from !== undefined) return false;
+
+    if (modifyIndex > latest) latest = modifyIndex;
+    if (resultFilter?.key(key, modifyIndex) === false || isInFolder) return true;
+    const end = separator === "" ? -1 : key.indexOf(separator, prefix.length);
+    folder = end < 0 ? undefined : key.slice(0, end + separator.length);
+    names.push(folder ?? key);
+    return true;
   };
+
+  while (from !== undefined) {
+    const start: string = from;
+    from = undefined;
+    table.scanKeys(prefix, visit, start);
+    yield* names.splice(0);
+    yield undefined;
+  }
+  return latest;
 }
 
 function kvListing<Result>(tables: Tables, prefix: string, latest: LogIndex, result: Result): Evaluation<Result> {
@@ -86,7 +106,19 @@ export function longKvList(tables: Tables, { prefix }: QueryOf<"kvList">, result
 }
 
 export function longKvKeys(tables: Tables, query: QueryOf<"kvKeys">, resultFilter?: ResultFilter): StreamedEvaluation {
-  return listing(tables, query.prefix, (frozen) => keys(frozen, query, resultFilter));
+  const tracked = query.separator === "" ? undefined : tables.kv.prefixIndexes.track(query.prefix);
+  // Later writes raise the tracked index, but are not in this answer.
+  const known = tracked?.isComplete === true ? tracked.latest : undefined;
+  // A filter must count each key that its reader may see, to find the index for that reader.
+  const skipsFolders = known !== undefined && resultFilter === undefined;
+  return listing(tables, query.prefix, function* (frozen) {
+    const latest = yield* keyNames(frozen, query, { resultFilter, skipsFolders });
+    if (tracked !== undefined) {
+      tracked.latest = Math.max(tracked.latest, latest);
+      tracked.isComplete = true;
+    }
+    return known ?? latest;
+  });
 }
 
 /** `read` yields the items, and returns the latest ModifyIndex among them. */
@@ -109,23 +141,6 @@ function* records(frozen: FrozenKv, prefix: string, resultFilter?: ResultFilter)
   for (const record of frozen.records(prefix)) {
     if (record.modifyIndex > latest) latest = record.modifyIndex;
     yield resultFilter?.key(record.key, record.modifyIndex) === false ? undefined : record;
-  }
-  return latest;
-}
-
-function* keys(
-  frozen: FrozenKv,
-  { prefix, separator }: QueryOf<"kvKeys">,
-  resultFilter?: ResultFilter,
-): Generator<unknown, LogIndex> {
-  let latest = 0;
-  let silent = 0;
-  const shownFor = keyGroups(prefix, separator);
-  for (const [key, modifyIndex] of frozen.keys(prefix)) {
-    if (modifyIndex > latest) latest = modifyIndex;
-    const shown = resultFilter?.key(key, modifyIndex) === false ? undefined : shownFor(key);
-    if (shown === undefined && ++silent % silentRowsMax !== 0) continue;
-    yield shown;
   }
   return latest;
 }

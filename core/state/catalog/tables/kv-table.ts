@@ -21,6 +21,7 @@ import type { LogIndex } from "../../../base/types/ids.ts";
 import type { KvRecord } from "../model/records.ts";
 import { KvAuthorColumn, withAuthor } from "./authors.ts";
 import type { Journal } from "./journal.ts";
+import { PrefixIndexes } from "./prefix-indexes.ts";
 
 /** The records at one moment. Must be released. */
 export interface FrozenKv {
@@ -32,8 +33,7 @@ export interface FrozenKv {
   get(key: string): KvRecord | undefined;
   /** The records whose key starts with `prefix`, in key order. All records when there is none. */
   records(prefix?: string): Iterable<KvRecord>;
-  /** Like {@link records}, but without creating records. */
-  keys(prefix: string): Iterable<readonly [key: string, modifyIndex: LogIndex]>;
+  readonly scanKeys: KvTable["scanKeys"];
   /** The indexes of the deletions that {@link KvTable.lastDeletion} considers. */
   deletions(prefix: string): Iterable<LogIndex>;
   release(): void;
@@ -59,6 +59,7 @@ const unorderedMax = 128;
 const noExtras: Extras = { flags: 0, lockIndex: 0, session: undefined };
 
 export class KvTable {
+  readonly prefixIndexes = new PrefixIndexes();
   readonly #journal: Journal;
   #ids = new OrderedMap<RowId>();
   readonly #rows = new PackedRows();
@@ -113,7 +114,12 @@ export class KvTable {
   /** Copies the value. A caller that has just read the key passes that record as `before`. */
   put(record: KvRecord, before: KvRecord | undefined = this.get(record.key)): void {
     this.#replace(record.key, before, record);
-    if (this.#journal.open) this.#journal.record(() => this.#replace(record.key, record, before));
+    this.prefixIndexes.onWrite(record.key, record.modifyIndex);
+    if (!this.#journal.open) return;
+    this.#journal.record(() => {
+      this.#replace(record.key, record, before);
+      this.prefixIndexes.clear();
+    });
   }
 
   delete(key: string): void {
@@ -131,6 +137,7 @@ export class KvTable {
     const before = this.#ids.clone();
     if (this.#ids.deletePrefix(prefix) === 0) return undefined;
     this.#lastKey = undefined;
+    this.prefixIndexes.clear();
     this.#deletedTrees.push({ entries: before.entriesOf(prefix), readers: [...this.#overlays] });
     if (this.#journal.open)
       this.#journal.record(() => {
@@ -161,9 +168,9 @@ export class KvTable {
     this.#ids.scan(prefix, (key, id) => visit(this.#read(key, id)));
   }
 
-  /** Like {@link scan}, but without creating records. */
-  scanKeys(prefix: string, visit: (key: string, modifyIndex: LogIndex) => boolean | void): void {
-    this.#ids.scan(prefix, (key, id) => visit(key, this.#rows.secondOf(id)));
+  /** Like {@link scan}, but without creating records. Begins at the key `from`. */
+  scanKeys(prefix: string, visit: (key: string, modifyIndex: LogIndex) => boolean | void, from = prefix): void {
+    this.#ids.scan(prefix, (key, id) => visit(key, this.#rows.secondOf(id)), from);
   }
 
   /** Visits the length of each value in key order. Ends when `visit` returns false. */
@@ -227,6 +234,7 @@ export class KvTable {
 
   /** Forgets tombstones up to and including `index`. */
   reap(index: LogIndex): void {
+    this.prefixIndexes.clear();
     for (; this.#reaped < this.#tombstoneQueue.length; this.#reaped++) {
       const tombstone = this.#tombstoneQueue[this.#reaped] as Tombstone;
       if (tombstone.index > index) break;
@@ -279,8 +287,8 @@ export class KvTable {
       *records(prefix = "") {
         for (const [key, id] of ids.entriesOf(prefix)) yield read(key, id);
       },
-      *keys(prefix) {
-        for (const [key, id] of ids.entriesOf(prefix)) yield [key, overlay.get(id)?.modifyIndex ?? secondOf(id)] as const;
+      scanKeys(prefix, visit, from) {
+        ids.scan(prefix, (key, id) => visit(key, overlay.get(id)?.modifyIndex ?? secondOf(id)), from);
       },
       *deletions(prefix) {
         yield deletionAbove(tombstones, prefix);

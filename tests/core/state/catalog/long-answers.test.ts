@@ -6,7 +6,8 @@
 import { utf8 } from "../../../../core/base/bytes.ts";
 import { Catalog } from "../../../../core/state/catalog/catalog.ts";
 import type { Command, KvOp } from "../../../../core/state/catalog/model/commands.ts";
-import { type Query, resultFromItems } from "../../../../core/state/catalog/model/queries.ts";
+import { type Query, resultFromItems, type StreamedEvaluation } from "../../../../core/state/catalog/model/queries.ts";
+import { ResultFilter } from "../../../../core/state/catalog/model/result-filter.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { registration, serviceFields } from "../../../support/registration.ts";
 import { fillCatalog } from "./long-catalog.ts";
@@ -93,6 +94,63 @@ describe("Catalog.evaluateLong", () => {
       );
     });
   }
+
+  const folders = { kind: "kvKeys", prefix: "tree/", separator: "/" } as const;
+
+  function withFolders(): World {
+    const world = new World();
+    for (let at = 0; at < 9000; at++) world.set(`tree/${at % 3}/${at}`);
+    return world;
+  }
+
+  function listFolders({ catalog }: World, resultFilter?: ResultFilter) {
+    const long = catalog.evaluateLong(folders, resultFilter) as StreamedEvaluation;
+    const items = long.items();
+    const all: unknown[] = [];
+    let next = items.next();
+    for (; next.done !== true; next = items.next()) all.push(next.value);
+    long.release();
+    const result = all.filter((item) => item !== undefined);
+    return { index: next.value, result, pauses: all.length - result.length };
+  }
+
+  it("a repeated listing with a separator pauses once for each folder, however many keys it has", () => {
+    const world = withFolders();
+    assert.ok(listFolders(world).pauses > 30);
+    world.set("tree/1/4", "changed");
+    assert.deepEqual(listFolders(world), { index: 9001, result: ["tree/0/", "tree/1/", "tree/2/"], pauses: 4 });
+  });
+
+  it("a listing that skips folders has the index and names of one that visits every key", () => {
+    const world = withFolders();
+    const write = { on: "kv", verb: "set", key: "tree/0/undone", value: utf8(""), flags: 0, index: 1, session: "" } as const;
+    const failing = [write, { ...write, verb: "cas" }] as const;
+    const changes = [
+      () => world.set("outside"),
+      () => world.set("tree/1/\u{10ffff}a"),
+      () => world.set("tree/1/\u{10ffff}b"),
+      () => world.set("tree/10"),
+      () => world.apply({ kind: "txn", ops: failing, now: 0 }),
+      () => world.kv({ op: "delete", key: "tree/10" }),
+      () => world.apply({ kind: "tombstonesReap", index: world.catalog.lastIndex }),
+      () => world.kv({ op: "deleteTree", prefix: "tree/2" }),
+    ];
+    for (const change of changes) {
+      listFolders(world);
+      change();
+      const { index, result } = world.catalog.evaluate(folders);
+      assert.equal(listFolders(world).index, index);
+      assert.deepEqual(listFolders(world).result, result);
+    }
+  });
+
+  it("a repeated listing with a separator still shows a restricted reader only what it may see", () => {
+    const world = withFolders();
+    listFolders(world);
+    const shows = (_subject: string, key: string) => key === "tree/1/4" || key === "tree/1/7";
+    const resultFilter = new ResultFilter({ shows, showsKeysBelow: () => true, secretMask: "" });
+    assert.deepEqual([listFolders(world, resultFilter).result, resultFilter.latest], [["tree/1/"], 8]);
+  });
 
   it("Catalog.evaluateLong returns 3,000 node sessions or coordinates incrementally", () => {
     const world = filled();
