@@ -33,7 +33,7 @@ import {
 import { type MaybePromise, then } from "./maybe-promise.ts";
 import { type LookupTarget, parseLookupTarget, type ServiceTarget, splitName, zoneOf } from "./names.ts";
 import { type PluginZone, PluginZones, selectAnswers } from "./plugin-zones.ts";
-import { preparedQueryAnswerPools, sourceIpOf } from "./prepared.ts";
+import { preparedQueryAnswerPools, preparedQueryLimit, sourceIpOf } from "./prepared.ts";
 import {
   addressMatchesQueryType,
   addressRecord,
@@ -272,15 +272,18 @@ export class Lookup {
     return then(entriesIn(view.where(this.#localHealth.filter())), (left) => (left.all.list.length > 0 ? left : entriesIn(view)));
   }
 
+  /** `limit` is the number of instances to fetch, or 0 for all. */
   async #prepared(
-    { idOrName, datacenter }: Extract<LookupTarget, { kind: "query" }>,
+    target: Extract<LookupTarget, { kind: "query" }>,
     question: Question,
     settings: Settings,
+    limit = preparedQueryLimit(question.answersMax, settings),
   ): Promise<LookupResult> {
+    const { idOrName, datacenter } = target;
     const { executor } = this.#options;
     // The query may exist. After NXDOMAIN, a resolver would cache that and ask no other agent.
     if (executor === undefined) return { ...nothing, rcode: rcodes.notImplemented };
-    const execution = { idOrName, sourceIp: sourceIpOf(question.host, question.subnet) };
+    const execution = { idOrName, limit, sourceIp: sourceIpOf(question.host, question.subnet) };
     const result = await this.#catalog.execute(executor, execution, datacenter, settings, question.freshness);
     if (result === undefined || result.instances.length === 0) {
       // Each query also has names of the form "_NAME._tcp".
@@ -295,7 +298,14 @@ export class Lookup {
       this.#options.clock,
       preparedQueryAnswerPools({ ...result, instances }, question.type, settings),
     );
-    return this.#instances(withoutLoops(entries, question.labels), question, settings);
+    const usable = withoutLoops(entries, question.labels);
+
+    // Instances may share an address, or lack one of the right type. One more answer than fits
+    // shows that the response is truncated.
+    const { distinct } = question.type === recordTypes.SRV ? usable.all : usable.addresses;
+    const isEnough = distinct > question.answersMax && (up.length > 0 || !isStaleHere);
+    if (result.instances.length === limit && !isEnough) return this.#prepared(target, question, settings, 0);
+    return this.#instances(usable, question, settings);
   }
 
   #instances(entries: InstanceAnswerPools, question: Question, settings: Settings): MaybePromise<LookupResult> {

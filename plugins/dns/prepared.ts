@@ -21,6 +21,14 @@ export function* preparedQueryAnswerPools(
   return { ...entries, keepsOrder: !result.isShuffled };
 }
 
+/** Instances that are fetched beyond those that fit, because some may give no answer. */
+const spareInstances = 8;
+
+/** How many instances to fetch at first. The cache needs all, to give each an equal share. */
+export function preparedQueryLimit(answersMax: number, settings: Settings): number {
+  return settings.config.dns.useCache ? 0 : answersMax + spareInstances;
+}
+
 /** The address in the client-subnet option (RFC 7871), or else that of the sender. */
 export function sourceIpOf(host: string, subnet: Bytes | undefined): string {
   const ip = subnet === undefined || readUint16(subnet, 0) === 0 ? parseSocketIp(host) : addressIn(subnet);

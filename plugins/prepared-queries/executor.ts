@@ -1,7 +1,7 @@
 /**
  * Executes prepared queries.
  *
- *   look up, fill in ──► select instances ──► shuffle, sort, limit ──none──► other datacenters, in turn
+ *   look up, fill in ──► select and sort instances ──► shuffle, limit ──none──► other datacenters, in turn
  *   (needs no ACL)       (with the query's token, or else the caller's)
  */
 
@@ -11,13 +11,15 @@ import {
   type ExecuteResponse,
   requirePreparedQuery,
 } from "../../core/interfaces/operations/prepared-queries.ts";
+import { readCacheKey } from "../../core/interfaces/operations/read-key.ts";
 import { tokenForRemote } from "../../core/interfaces/operations/remote-datacenter.ts";
-import { type Clock, inTurns, type Logger, messageOf } from "../../core/interfaces/plugin/mod.ts";
+import { type Clock, type Logger, messageOf } from "../../core/interfaces/plugin/mod.ts";
 import type { Rpc, ServerContext } from "../../core/interfaces/plugin/rpc.ts";
-import { type Metrics, type Random, shuffle } from "../../core/ports/mod.ts";
-import { sortInSteps } from "../../core/scheduling/limits/steps.ts";
-import type { PreparedQuery, ServiceQuery } from "../../core/state/catalog/model/connect-records.ts";
+import { type Metrics, type Random, randomBelow } from "../../core/ports/mod.ts";
+import { collectInSteps } from "../../core/scheduling/limits/steps.ts";
+import type { DistanceRankedInstance, PreparedQuery, ServiceQuery } from "../../core/state/catalog/model/connect-records.ts";
 import { failoverDatacenters } from "../../core/state/catalog/model/prepared-query-fields.ts";
+import type { CheckServiceNode } from "../../core/state/catalog/model/records.ts";
 import { type ExecutionHandler, executeCall, executeRemoteCall, type QuerySource, type RemoteExecuteOptions } from "./wire.ts";
 
 export interface ServerExecutorOptions {
@@ -68,22 +70,29 @@ export class ServerExecutor implements ExecutionHandler {
     { limit = 0, connect = false, near = "", sourceIp = "" }: Omit<ExecuteRequest, "idOrName">,
     options: ReadOptions,
   ): Promise<ExecuteResponse> {
-    const { config, rpc, clock, random } = this.#options;
+    const { config, rpc, random } = this.#options;
     const service = criteria.Service;
     const through = connect || criteria.Connect ? ({ through: "connect" } as const) : {};
-    const { meta, result } = await rpc.store.read<"preparedInstances">(
-      { kind: "preparedInstances", service, ...through, criteria, near, sourceIp: near === "_ip" ? sourceIp : "" },
-      token === "" ? options : { ...options, token },
-    );
-    const drawn = shuffle(random, [...result]);
+    const query = {
+      kind: "preparedInstances",
+      service,
+      ...through,
+      criteria,
+      near,
+      sourceIp: near === "_ip" ? sourceIp : "",
+    } as const;
+    // Executions share the selection until the service changes.
+    const { meta, rendered } = await rpc.store.readShared<"preparedInstances", Selection>({
+      key: readCacheKey(query, options, ["selection"]),
+      query,
+      options: token === "" ? options : { ...options, token },
+      render: selectionOf,
+      *renderLong(items) {
+        return selectionOf(yield* collectInSteps(items));
+      },
+    });
+    const instances = drawNearest(random, rendered.ranked, limit > 0 ? limit : Number.POSITIVE_INFINITY);
     const isShuffled = near === "";
-    const ordered = isShuffled
-      ? drawn
-      : await inTurns(
-          clock,
-          sortInSteps(drawn, (left, right) => left.rank - right.rank),
-        );
-    const instances = (limit > 0 ? ordered.slice(0, limit) : ordered).map(({ instance }) => instance);
     return {
       meta: { ...meta, index: 0 },
       result: { service, instances, isShuffled, dnsTtl, datacenter: config.datacenter, failovers: 0 },
@@ -128,4 +137,32 @@ export class ServerExecutor implements ExecutionHandler {
     const begun = clock.monotonic();
     return act().finally(() => metrics.sample(metric).observe(clock.monotonic() - begun));
   }
+}
+
+interface Selection {
+  readonly ranked: readonly DistanceRankedInstance[];
+  /** The memory that the store counts for it. */
+  readonly bytes: number;
+}
+
+/** The approximate memory of an instance's wrappers. Its rows belong to the catalog. */
+const instanceBytes = 256;
+
+function selectionOf(ranked: readonly DistanceRankedInstance[]): Selection {
+  return { ranked, bytes: ranked.length * instanceBytes };
+}
+
+/** Takes the first `limit` instances, after shuffling those of equal rank (Fisher–Yates). */
+function drawNearest(random: Random, ranked: readonly DistanceRankedInstance[], limit: number): CheckServiceNode[] {
+  const pool = [...ranked];
+  const drawn: CheckServiceNode[] = [];
+  let rankEnd = 0;
+  for (let at = 0; at < Math.min(limit, pool.length); at++) {
+    const first = pool[at] as DistanceRankedInstance;
+    while (pool[rankEnd]?.rank === first.rank) rankEnd++;
+    const other = at + randomBelow(random, rankEnd - at);
+    drawn.push((pool[other] as DistanceRankedInstance).instance);
+    pool[other] = first;
+  }
+  return drawn;
 }

@@ -55,6 +55,32 @@ describe("a prepared query at a client agent", () => {
     assert.ok(new Set(await Promise.all(Array.from({ length: 20 }, () => nodes("plain/execute?limit=1")))).size > 1);
   });
 
+  it("a repeated prepared query follows changes of instances, node metadata and coordinates", async () => {
+    const register = (node: string, zone: string) =>
+      send("PUT catalog/register", managementSecret, {
+        Node: node,
+        Address: "10.0.0.1",
+        NodeMeta: { zone },
+        Service: { Service: "db" },
+      });
+    const place = (node: string, position: number) => {
+      const coordinate = { vec: [position, 0, 0, 0, 0, 0, 0, 0], error: 1, adjustment: 0, height: 0.001 };
+      return server.store.write({ kind: "coordinates", updates: [{ node, segment: "", coordinate }] }, managing);
+    };
+    const nearest = () => nodes("moving/execute?near=a");
+    await create({ Name: "moving", Service: { Service: "db", NodeMeta: { zone: "east" } } });
+    await register("x", "east");
+    await place("x", 1);
+    assert.equal(await nearest(), "x");
+    await register("y", "east");
+    await place("y", 2);
+    assert.equal(await nearest(), "xy");
+    await place("x", 3);
+    assert.equal(await nearest(), "yx");
+    await register("y", "west");
+    assert.equal(await nearest(), "x");
+  });
+
   it("a prepared query with Near=_agent sorts from the client agent that received the request", async () => {
     await create({ Name: "here", Service: { Service: "everywhere", Near: "_agent" } });
     const body = JSON.stringify({ Name: "everywhere" });

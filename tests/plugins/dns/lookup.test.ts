@@ -170,14 +170,14 @@ describe("DNS lookups through a remote server", () => {
 });
 
 describe("DNS prepared query lookups", () => {
-  function executing(isShuffled: boolean) {
-    const on = withInstances(9);
+  function executing(isShuffled: boolean, on = withInstances(9)) {
     const { nodes, services } = on.agent.store;
     const instances = services.flatMap((service) => nodes.map((node) => ({ node, service, checks: [] })));
     const executions: ExecuteRequest[] = [];
     on.executor.execute = async (execution) => {
       executions.push(execution);
-      const result = { service: "web", instances, isShuffled, dnsTtl: "7s", datacenter: "dc2", failovers: 1 };
+      const limited = instances.slice(0, execution.limit || undefined);
+      const result = { service: "web", instances: limited, isShuffled, dnsTtl: "7s", datacenter: "dc2", failovers: 1 };
       return { meta: { index: 0, knownLeader: true, lastContact: 0 }, result };
     };
     const orders = async () => {
@@ -193,6 +193,24 @@ describe("DNS prepared query lookups", () => {
     assert.deepEqual([await orders(), executions.length], [["10.0.0.1 10.0.0.2 10.0.0.3"], 5]);
   });
 
+  it("DNS fetches only a few instances of a prepared query for a large service", async () => {
+    const { on, executions } = executing(false, withInstances(200));
+    assert.equal(addresses(await query(on, "q.query.consul")), "10.0.0.1 10.0.0.2 10.0.0.3");
+    assert.deepEqual(
+      executions.map(({ limit }) => limit),
+      [11],
+    );
+  });
+
+  it("DNS fetches all instances of a prepared query if the first ones give too few answers", async () => {
+    const { on } = executing(
+      false,
+      withInstances(200, (at) => (at < 200 ? "10.0.0.1" : "::1")),
+    );
+    assert.equal(addresses(await query(on, "q.query.consul", "AAAA")), "::1");
+    assert.equal(addresses(await query(on, "q.query.consul", "ANY")), "10.0.0.1 ::1");
+  });
+
   it("DNS returns NOTIMP for a prepared query if the agent cannot execute prepared queries", async () => {
     const on = bench(undefined, { executesQueries: false });
     const reply = (await on.respond(encodeQuery("q.query.consul", "A"), "udp")) as Uint8Array;
@@ -202,7 +220,7 @@ describe("DNS prepared query lookups", () => {
   it("DNS passes the EDNS client subnet to a prepared query and scopes the answer to that subnet", async () => {
     const { on, executions } = executing(false);
     const reply = await on.respond(encodeQuery("_a.b._tcp.query.consul", "SRV", { edns: 1232, subnet: "192.0.2.0/24" }), "udp");
-    assert.deepEqual(executions, [{ idOrName: "a.b", sourceIp: "192.0.2.0" }]);
+    assert.deepEqual(executions, [{ idOrName: "a.b", limit: 85, sourceIp: "192.0.2.0" }]);
     assert.match(printReply(reply as Uint8Array).join(), / 7 SRV .*addr.dc2.consul.*subnet 192.0.2.0\/24\/24/);
   });
 

@@ -296,7 +296,7 @@ describe("the executions of prepared queries for DNS", () => {
       // `dig +subnet=0` sends the address family 0.
       if (subnet === "0.0.0.0/0") packet.fill(0, packet.length - 4);
       await on.server.respond(packet, "udp", host);
-      assert.deepEqual(executions, [{ idOrName, sourceIp }]);
+      assert.deepEqual(executions, [{ idOrName, limit: 11, sourceIp }]);
     });
 
   for (const template of ["a.b regexp=", "a regexp=a[.]b"])

@@ -17,7 +17,7 @@ async function failOver(Failover: object, { captured = "", token = "" } = {}) {
     if (datacenter === "down") throw new Error("unreachable");
     return { result: { datacenter, instances: datacenter === "full" ? [{}] : [] } };
   }
-  const store = { read: async ({ kind }: { kind: string }) => ({ result: kind === "preparedLookup" ? query : [] }) };
+  const store = { read: async () => ({ result: query }), readShared: async () => ({ rendered: { ranked: [] } }) };
   const queries = new ServerExecutor({
     config: { datacenter: "own" },
     rpc: { store, acl: { resolveNow: (secret: string) => ({ grants: { token: { isLocal: secret.startsWith("local") } } }) } },

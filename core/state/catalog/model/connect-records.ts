@@ -96,6 +96,7 @@ export interface ConnectQueryResults {
   readonly preparedQuery: PreparedQueryRecord | "hidden" | undefined;
   readonly preparedQueries: readonly PreparedQueryRecord[];
   readonly preparedLookup: PreparedQueryRecord | "hidden" | undefined;
+  /** In the order of their ranks. */
   readonly preparedInstances: readonly DistanceRankedInstance[];
   readonly configEntry: ConfigEntryRecord | "hidden" | undefined;
   readonly configEntries: readonly ConfigEntryRecord[];

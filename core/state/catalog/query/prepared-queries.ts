@@ -1,7 +1,7 @@
 /** Reads of prepared queries, and of the instances that one of them selects in this datacenter. */
 
 import { rejected } from "../../../base/errors/errors.ts";
-import { filterInSteps, type Steps, visitAll } from "../../../scheduling/limits/steps.ts";
+import { filterInSteps, type Steps, sortInSteps, visitAll } from "../../../scheduling/limits/steps.ts";
 import { preparedQueryNameLengthMax } from "../../../scheduling/limits/work-limits.ts";
 import { findQueryByName } from "../apply/prepared-queries.ts";
 import type { DistanceRankedInstance, PreparedQueryRecord, ServiceQuery } from "../model/connect-records.ts";
@@ -98,7 +98,7 @@ function* ranked(
     const node = caseInsensitiveKey(instance.node.node);
     found.push({ instance, rank: node === own ? -1 : Math.min(distances?.get(node) ?? 0, Number.MAX_VALUE) });
   });
-  return found;
+  return near === "" ? found : yield* sortInSteps(found, (left, right) => left.rank - right.rank);
 }
 
 /** The time for one instance does not grow with the lists of the query. */
