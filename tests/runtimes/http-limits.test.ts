@@ -28,11 +28,14 @@ class HandClock {
   #now = 0;
   #timers: { due: number; fire: () => void }[] = [];
 
+  timersSet = 0;
+
   monotonic = (): number => this.#now;
   wall = (): number => Math.floor(this.#now);
   after = (delay: number, fire: () => void): { cancel(): void } => {
     const timer = { due: this.#now + delay, fire };
     this.#timers.push(timer);
+    this.timersSet++;
     return { cancel: () => void this.#timers.splice(this.#timers.indexOf(timer), this.#timers.includes(timer) ? 1 : 0) };
   };
 
@@ -148,6 +151,26 @@ describe("time limits of the HTTP server", () => {
   it("the HTTP/1.1 server times out a request with an incomplete body", () =>
     hangs("PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n12345", readRequestTimeout));
   it("the HTTP server closes a connection without a request after the idle timeout", () => hangs("", idleTimeout));
+
+  it("the HTTP server rarely wakes for an idle connection, and still times out its next request", () =>
+    serving(async (dial, clock) => {
+      const stream = await dial();
+      const other = await dial();
+      await waitForServerToRead(other);
+      const timersBefore = clock.timersSet;
+      clock.turn(65_000);
+      assert.ok(clock.timersSet - timersBefore <= 8, `${clock.timersSet - timersBefore} timers in 65 s`);
+
+      stream.write(utf8("GET /a HTTP/1.1\r\nHo"));
+      await waitForServerToRead(other);
+      clock.turn(readHeaderTimeout - 2 * timeoutSweepInterval);
+      stream.write(utf8("st: x\r\n\r\nGET /a HTTP/1.1\r\nHo"));
+      assert.match(text((await stream.read()) ?? utf8("")), /200 OK/);
+
+      await waitForServerToRead(other);
+      clock.turn(readHeaderTimeout + timeoutSweepInterval);
+      assert.equal(await stream.read().catch(() => undefined), undefined);
+    }));
 
   it("the HTTP server's header timeout does not count time in which the process was paused", () =>
     serving(async (dial, clock) => {

@@ -16,8 +16,13 @@
 import type { EpochMillis, Millis } from "../../base/types/ids.ts";
 import { type Clock, runInMicrotask, runSoon, type Timer } from "../../ports/clock.ts";
 
-/** While a timer is set, the clock samples the time this often. */
+/** While a deadline is near, the clock samples the time this often. */
 const idleInterval: Millis = 250;
+/**
+ * Sampling begins this long before a deadline, so that an idle agent can sleep. What has arrived
+ * during an earlier pause is read by then.
+ */
+const samplingLead: Millis = 2000;
 /** After a pause, it samples more often, so that several samples fit between two pauses. */
 const readingInterval: Millis = 20;
 /** A sample that is this late shows a pause, and not just a busy moment. */
@@ -37,8 +42,8 @@ interface Waiter {
 
 export class PauseAwareClock implements Clock {
   readonly #clock: Clock;
-  /** The number of timers that have neither fired nor been cancelled. */
-  #waiting = 0;
+  /** The timers that have neither fired nor been cancelled. */
+  readonly #waiting = new Set<Waiter>();
   /** The timers whose deadlines have passed, but are later than {@link readUntil}. */
   readonly #deferred = new Set<Waiter>();
   #sampler: Timer | undefined;
@@ -73,23 +78,25 @@ export class PauseAwareClock implements Clock {
   }
 
   after(delay: Millis, fire: () => void): Timer {
-    let isOver = false;
     const end = (): void => {
-      if (isOver) return;
-      isOver = true;
+      if (!this.#waiting.delete(waiter)) return;
       this.#deferred.delete(waiter);
       // The owner may replace its only timer, and the pause must not be forgotten then.
-      if (--this.#waiting === 0) runInMicrotask(() => this.#stopIfIdle());
+      if (this.#waiting.size === 0) runInMicrotask(() => this.#stopIfIdle());
     };
+    const now = this.#clock.monotonic();
     const waiter: Waiter = {
-      due: this.#clock.monotonic() + delay,
+      due: now + delay,
       fire: () => {
         end();
         fire();
       },
     };
-    this.#waiting++;
-    if (this.#sampler === undefined) this.#sampleAfter(idleInterval);
+    this.#waiting.add(waiter);
+
+    const interval = Math.max(delay - samplingLead, idleInterval);
+    if (now + interval < this.#sampleAt) this.#sampleAfter(interval);
+
     const timer = this.#clock.after(delay, () => {
       if (this.readUntil() >= Math.min(waiter.due, this.#resumedAt)) waiter.fire();
       else this.#deferred.add(waiter);
@@ -107,6 +114,7 @@ export class PauseAwareClock implements Clock {
   }
 
   #sampleAfter(interval: Millis): void {
+    this.#sampler?.cancel();
     this.#sampleAt = this.#clock.monotonic() + interval;
     this.#sampler = this.#clock.after(interval, () => this.#sample());
   }
@@ -114,7 +122,7 @@ export class PauseAwareClock implements Clock {
   #sample(): void {
     const isReading = this.readUntil() < this.#resumedAt;
     const now = this.#clock.monotonic();
-    this.#sampleAfter(isReading ? readingInterval : idleInterval);
+    this.#sampleAfter(isReading ? readingInterval : this.#intervalToNextSample(now));
     if (isReading) this.#unread.push(now);
     else this.#unread = [];
     while (this.#unread.length > readingSamples && (this.#unread[0] as Millis) + readingTime <= now)
@@ -122,9 +130,18 @@ export class PauseAwareClock implements Clock {
     for (const waiter of this.#deferred) if (waiter.due <= this.readUntil()) waiter.fire();
   }
 
+  #intervalToNextSample(now: Millis): Millis {
+    let interval = Number.POSITIVE_INFINITY;
+    for (const { due } of this.#waiting) {
+      interval = Math.min(interval, due - samplingLead - now);
+      if (interval <= idleInterval) return idleInterval;
+    }
+    return interval;
+  }
+
   /** Without a timer there is no deadline that a pause could pass, and the process may exit. */
   #stopIfIdle(): void {
-    if (this.#waiting > 0) return;
+    if (this.#waiting.size > 0) return;
     this.#sampler?.cancel();
     this.#sampler = undefined;
     this.#sampleAt = Number.POSITIVE_INFINITY;

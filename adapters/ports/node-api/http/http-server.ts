@@ -52,6 +52,8 @@ const lingerTimeout: Millis = 1_000;
 
 /** How often connections are checked against these limits. */
 export const timeoutSweepInterval: Millis = 500;
+/** How often they are checked while all connections are idle or in blocking queries. */
+const quietSweepInterval: Millis = 10_000;
 
 /** The maximum number of concurrent requests on one HTTP/2 connection. Go's server allows 250. */
 export const streamsPerConnectionMax = 1000;
@@ -166,6 +168,9 @@ class Connections implements SharedServerContext {
   #whenEmpty: (() => void) | undefined;
   /** Runs only while there are connections, so that an idle agent is not woken up. */
   #sweeping: Timer | undefined;
+  #sweepInterval: Millis = timeoutSweepInterval;
+  /** Whether a connection has asked for the time since the last sweep. */
+  #isActive = false;
 
   constructor(clock: Clock, options: HttpServeOptions, logger: Logger, resources: Resources) {
     this.#clock = clock;
@@ -181,6 +186,8 @@ class Connections implements SharedServerContext {
   }
 
   now(): Millis {
+    this.#isActive = true;
+    if (this.#sweepInterval > timeoutSweepInterval) this.#keepTime();
     return this.#now;
   }
 
@@ -313,7 +320,7 @@ class Connections implements SharedServerContext {
           await exchange.run();
         } finally {
           activeRequests--;
-          connection.since = this.#now;
+          connection.since = this.now();
           if (exchange.closesConnection) session.close();
         }
       },
@@ -342,10 +349,12 @@ class Connections implements SharedServerContext {
     };
   }
 
+  /** Starts the frequent sweeps, unless they are running. */
   #keepTime(): void {
-    if (this.#sweeping !== undefined) return;
+    if (this.#sweeping !== undefined && this.#sweepInterval === timeoutSweepInterval) return;
+    this.#sweeping?.cancel();
     this.#now = this.#clock.monotonic();
-    this.#sweepSoon();
+    this.#sweepAfter(timeoutSweepInterval);
   }
 
   onHeadersTooLarge(): void {
@@ -375,20 +384,33 @@ class Connections implements SharedServerContext {
     await closed;
   }
 
-  #sweepSoon(): void {
-    this.#sweeping = this.#clock.after(timeoutSweepInterval, () => {
-      this.#sweeping = undefined;
+  #sweepAfter(interval: Millis): void {
+    this.#sweepInterval = interval;
+    this.#sweeping = this.#clock.after(interval, () => {
       this.#sweep();
-      if (this.#open.size > 0) this.#sweepSoon();
+      this.#sweeping = undefined;
+      if (this.#open.size > 0) this.#sweepAfter(this.#nextSweepInterval());
+      this.#isActive = false;
     });
+  }
+
+  #nextSweepInterval(): Millis {
+    if (this.#isActive) return timeoutSweepInterval;
+    for (const { waitsFor, since } of this.#open) {
+      const isQuiet = waitsFor === "response" || waitsFor === "request";
+      const timeLeft = since + allowance(waitsFor) - this.#now;
+      if (!isQuiet || timeLeft < quietSweepInterval) return timeoutSweepInterval;
+    }
+    return quietSweepInterval;
   }
 
   #sweep(): void {
     const now = this.#clock.monotonic();
     // While this process was paused, it could not read from or serve its clients, so that time does
     // not count.
-    const lost = Math.max(now - this.#now - 2 * timeoutSweepInterval, 0);
+    const lost = Math.max(now - this.#now - this.#sweepInterval - timeoutSweepInterval, 0);
     this.#now = now;
+    this.#sweepInterval = timeoutSweepInterval;
     for (const connection of this.#open) {
       connection.since += lost;
       if (now - connection.since >= allowance(connection.waitsFor)) connection.destroy();

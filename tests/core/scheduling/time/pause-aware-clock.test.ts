@@ -97,6 +97,29 @@ describe("the pause-aware clock", () => {
     assert.deepEqual(fired, [[1050, 1050]]);
   });
 
+  it("PauseAwareClock does not wake the process while all deadlines are far away", async () => {
+    const { real, after } = start();
+    after(300_000);
+    const setTimer = real.after.bind(real);
+    let timersSet = 0;
+    real.after = (delay, fire) => {
+      timersSet++;
+      return setTimer(delay, fire);
+    };
+    await real.advance(290_000);
+    assert.equal(timersSet, 0);
+  });
+
+  it("PauseAwareClock detects a pause before a near deadline that is set after a far one", async () => {
+    const { real, fired, after } = start();
+    after(300_000);
+    await real.advance(10_000);
+    after(1000);
+    real.skip(5000);
+    await real.advance(1000);
+    assert.deepEqual(fired, [[1000, 15_500]]);
+  });
+
   it("PauseAwareClock leaks no timer when all of its timers are cancelled", async () => {
     const { real, after } = start();
     const timers = [after(10), after(20)];
