@@ -115,8 +115,8 @@ export function encodeAll(...values: readonly Encodable[]): Bytes {
 }
 
 /**
- * Encodes values one after the other, into pieces to be sent in turn. Large pieces of an
- * {@link Encoded} value are not copied.
+ * Encodes values one after the other, into pieces to be sent in turn. Large byte strings and
+ * large pieces of an {@link Encoded} value are not copied.
  */
 export function encodePieces(...values: readonly Encodable[]): readonly Bytes[] {
   const writer = new Writer(false);
@@ -259,6 +259,7 @@ class Writer {
   readonly #newDialect: boolean;
   /** Finished pieces. The content of `#bytes` follows them. */
   #pieces: Bytes[] = [];
+  #piecesLength = 0;
   #bytes: Bytes = emptyBytes;
   #used = 0;
 
@@ -282,7 +283,7 @@ class Writer {
   }
 
   get length(): number {
-    return this.#used;
+    return this.#piecesLength + this.#used;
   }
 
   finish(): Bytes {
@@ -295,6 +296,7 @@ class Writer {
     if (this.#used > 0) pieces.push(this.#bytes.slice(0, this.#used));
     if (this.#bytes.length > 0 && this.#bytes.length <= spareBytesMax) spareBuffer = this.#bytes;
     this.#pieces = [];
+    this.#piecesLength = 0;
     this.#bytes = emptyBytes;
     this.#used = 0;
     return pieces;
@@ -311,6 +313,7 @@ class Writer {
       return;
     }
     if (this.#used > 0) this.#pieces.push(this.#bytes.slice(0, this.#used));
+    this.#piecesLength += this.#used + bytes.length;
     this.#used = 0;
     this.#pieces.push(bytes);
   }
@@ -368,7 +371,7 @@ class Writer {
   #raw(content: Bytes, isText: boolean): void {
     if (this.#newDialect && !isText) this.#head(content.length, 0, -1, 0xc4, 0xc5);
     else this.#head(content.length, 0xa0, 31, this.#newDialect ? 0xd9 : 0, 0xda);
-    this.#verbatim(content);
+    this.#piece(content);
   }
 
   /**
