@@ -7,6 +7,7 @@ import { libraryEntries } from "../packaging/manifest.mjs";
 import { root, treeOf } from "../setup/process.mjs";
 import { stampLines, writeStamp } from "../setup/stamp.cjs";
 import { build, bundledFiles } from "./bundle.mjs";
+import { withMergedChunks, withoutNeedlessImports } from "./chunks.mjs";
 import { common, trimBarrels } from "./options.mjs";
 import { builtinsWithoutRequire, markComputedImports } from "./rebundling.mjs";
 
@@ -24,11 +25,10 @@ async function compress(file) {
   writeFileSync(`${file}.map`, map);
 }
 
-function annotate(file) {
-  const code = readFileSync(file);
+function annotate(file, code) {
   // This spares Bun the time and memory to transpile a file again. Bun then reads it as Latin-1.
-  const lines = isAscii(code) ? ["// @bun"] : [];
-  writeFileSync(file, [...lines, markComputedImports(code.toString())].join("\n"));
+  const lines = isAscii(Buffer.from(code)) ? ["// @bun"] : [];
+  writeFileSync(file, [...lines, markComputedImports(code)].join("\n"));
   const map = JSON.parse(readFileSync(`${file}.map`, "utf8"));
   // Bun reads no map without this list.
   const sourcesContent = map.sources.map(() => null);
@@ -99,7 +99,7 @@ const define = { "globalThis.process.getBuiltinModule": "undefined" };
 const basicClientBuild = { ...portable, entryPoints: { "client-basic": basicClient }, minify: true, define };
 await build(basicClientBuild);
 await compress(join(outdir, "client-basic.mjs"));
-const { metafile } = await build({
+const program = {
   ...common,
   ...sourceMaps,
   plugins: [...common.plugins, trimBarrels, builtinsWithoutRequire],
@@ -112,8 +112,9 @@ const { metafile } = await build({
   minifyWhitespace: true,
   // Node prints the whole line that threw an uncaught error, above its message.
   lineLimit: 200,
-});
-for (const file of Object.keys(metafile.outputs)) if (file.endsWith(".mjs")) annotate(file);
+};
+const { outputs } = (await build(await withMergedChunks(program))).metafile;
+for (const file of Object.keys(outputs)) if (file.endsWith(".mjs")) annotate(file, withoutNeedlessImports(outputs, file));
 // Jest cannot `require` an ES module, and also refuses `import()`.
 // An agent does not need these bundles, but they take only about a tenth of the build's time.
 // Leaving them out would need a second kind of build, with its own check for changed sources.

@@ -6,10 +6,18 @@ import { root } from "../setup/process.mjs";
 /** The paths of the files that have code in any bundle of this process. */
 export const bundledFiles = new Set();
 
+// esbuild searches for no tsconfig.json inside node_modules, where Bun builds a Git dependency.
+const always = { tsconfig: join(root, "tsconfig.json"), metafile: true };
+
+/** Returns the `metafile` that a build would have. Writes and records nothing. */
+export async function analyze(options) {
+  const { metafile } = await runEsbuild({ ...options, ...always, write: false, sourcemap: false, logLevel: "error" });
+  return metafile;
+}
+
 /** Like esbuild's `build`. The result always has a `metafile`. */
 export async function build(options) {
-  // esbuild searches for no tsconfig.json inside node_modules, where Bun builds a Git dependency.
-  const result = await runEsbuild({ ...options, tsconfig: join(root, "tsconfig.json"), metafile: true });
+  const result = await runEsbuild({ ...options, ...always });
   for (const { inputs } of Object.values(result.metafile.outputs)) {
     for (const [file, { bytesInOutput }] of Object.entries(inputs)) if (bytesInOutput > 0) bundledFiles.add(file);
   }

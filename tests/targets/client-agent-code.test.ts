@@ -52,10 +52,15 @@ describe("the code of a client agent", () => {
     await server.stop();
   });
 
-  it("a short command runs without the chunks of the container and of the agent", async (test) => {
+  it("a short command runs without the chunks of the container, the agent, the HTTP server and the resolver", async (test) => {
     const agent = await RunningAgent.start();
     test.after(() => agent.stop());
-    const command = buildWithout(["adapters/composition/container.ts", "core/agent/agent.ts"]);
+    const command = buildWithout([
+      "adapters/composition/container.ts",
+      "core/agent/agent.ts",
+      "adapters/ports/node-api/http/http-server.ts",
+      "core/protocols/dns/codec.ts",
+    ]);
     const { code, stderr } = await run(command, ["members", `-http-addr=127.0.0.1:${agent.ports.http}`]);
     assert.equal(code, 0, stderr);
   });

@@ -1,7 +1,7 @@
 /** The command of the npm package (adapters/runtimes/node/launcher). */
 import { fork } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, cpSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -42,6 +42,14 @@ describe("a short command on Node", () => {
     assert.doesNotMatch(value, /^NativeModule (crypto|tls|http|zlib|child_process)$/m);
   });
 
+  it("`consul kv get` on Node loads at most 20 files of the build", async () => {
+    const folder = temporaryFolder();
+    // The compile cache has one entry for each file that was loaded.
+    await run(consul, ["kv", "get", "-h"], { env: { NODE_COMPILE_CACHE: folder } });
+    const entries = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+    assert.ok(entries.length > 0 && entries.length <= 20, `${entries.length} files`);
+  });
+
   it("scripts/consul hides NODE_EXTRA_CA_CERTS from Node's startup but passes it to child processes", async () => {
     await using agent = await createAgent();
     const words = ["lock", `-http-addr=${agent.url}`, "a", "env | grep -e NODE_EXTRA -e CONSUL_EXTRA"];
@@ -51,6 +59,44 @@ describe("a short command on Node", () => {
     assert.equal(stdout, "NODE_EXTRA_CA_CERTS=/missing.pem\n");
     assert.equal(stderr, ""); // Node warns of a missing file
   });
+});
+
+describe("the compile cache on Node", () => {
+  /** Returns the directory of the cache that a command uses, or "undefined". */
+  async function cacheWith(home: string, args: readonly string[] = ["version"]): Promise<string> {
+    const env = { HOME: home, XDG_CACHE_HOME: "", NODE_COMPILE_CACHE: "" };
+    return (await inspect(args, 'require("module").getCompileCacheDir()', env)).value;
+  }
+
+  it("a short command keeps its compile cache in a private directory of the user's home", async () => {
+    const home = temporaryFolder();
+    const directory = join(home, ".cache/proconsul");
+    const used = await cacheWith(home);
+    assert.ok(used.startsWith(directory), used);
+    assert.notEqual(readdirSync(used).length, 0);
+    assert.equal(statSync(directory).mode & 0o777, 0o700);
+  });
+
+  it("an agent uses no compile cache", async () => {
+    assert.equal(await cacheWith(temporaryFolder(), ["agent", "-h"]), "undefined");
+  });
+
+  for (const writable of [".", "home", "home/.cache", "home/.cache/proconsul"])
+    it(`a command uses no compile cache if other users can write to the directory "${writable}" of its path`, async () => {
+      const top = temporaryFolder();
+      mkdirSync(join(top, "home/.cache/proconsul"), { recursive: true, mode: 0o700 });
+      chmodSync(join(top, writable), 0o777);
+      assert.equal(await cacheWith(join(top, "home")), "undefined");
+    });
+
+  if (process.geteuid?.() === 0)
+    it("root neither uses nor creates a compile cache in another user's home", async () => {
+      const home = temporaryFolder();
+      const nobody = 65534;
+      chownSync(home, nobody, nobody);
+      assert.equal(await cacheWith(home), "undefined");
+      assert.deepEqual(readdirSync(home), []);
+    });
 });
 
 describe("the heap of an agent on Node", () => {

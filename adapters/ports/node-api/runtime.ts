@@ -21,7 +21,6 @@ import type { ProcessRunner } from "../../../core/ports/process-runner.ts";
 import type { Random } from "../../../core/ports/random.ts";
 import type { Storage } from "../../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../../core/ports/streams.ts";
-import type { DnsResolver } from "../../../core/protocols/dns/names.ts";
 import { ConnectionBudget } from "../../../core/scheduling/limits/connection-budget.ts";
 import { memoryShareBytes } from "../../../core/scheduling/limits/memory-shares.ts";
 import { certificates } from "../portable/crypto/certificates.ts";
@@ -33,14 +32,11 @@ import { compression } from "./compression.ts";
 import { createCrypto } from "./crypto.ts";
 import { createHost } from "./host/host.ts";
 import type { OutputSinkOptions } from "./host/output-sink.ts";
-import { createHttpServer } from "./http/http-server.ts";
 import { createHttp2 } from "./http/http2.ts";
 import { ConnectionAdmission } from "./net/admission.ts";
-import { createDatagrams, exchange, joinMulticastGroup } from "./net/datagrams.ts";
 import type { OpenListener } from "./net/listener.ts";
-import { createDnsResolver } from "./net/names.ts";
 import { SocketStream } from "./net/socket-stream.ts";
-import { connectSocket, createStreams } from "./net/streams.ts";
+import { connectSocket, createStreams, type NameResolver } from "./net/streams.ts";
 import { createProcesses } from "./processes/processes.ts";
 import { createFileWatchOfDisk } from "./storage/file-watch.ts";
 import { createClock } from "./system/clock.ts";
@@ -54,6 +50,9 @@ const bindTimeout: Millis = 1_000;
 
 /** All agents of a thread have one memory limit, and so one budget. */
 let threadBudget: ConnectionBudget | undefined;
+
+type OnDemandPorts = typeof import("./on-demand.ts");
+let onDemandPorts: OnDemandPorts | undefined;
 
 export type { RuntimeOptions };
 
@@ -86,7 +85,7 @@ export interface NodeApiParts extends FullRuntime {
   readonly openListener: OpenListener | undefined;
   readonly resourceExhaustion: ExhaustionRetrier;
   readonly admission: ConnectionAdmission;
-  readonly names: () => DnsResolver;
+  readonly names: () => NameResolver;
 }
 
 /** A runtime copies these factories, and replaces those in which it differs. */
@@ -111,7 +110,7 @@ export function nodeApiFactories(options: RuntimeOptions): Factories<NodeApiPart
     openStorage: createStorageOpener,
 
     names: createLazyResolver,
-    udp: ({ clock }) => createDatagrams(clock),
+    udp: createLazyUdp,
     datagrams: createRetryingDatagrams,
     openListener: () => undefined,
     admission: ({ host, resourceExhaustion, memory }) =>
@@ -120,8 +119,7 @@ export function nodeApiFactories(options: RuntimeOptions): Factories<NodeApiPart
       createStreams({ clock, names, admission, resourceExhaustion, open: openListener }),
     tls: ({ clock }) => createTls(clock),
     http2: ({ clock }) => createHttp2(clock),
-    httpServer: ({ clock, logger, admission, openListener, warnings }) =>
-      createHttpServer(clock, logger, admission, openListener, warnings),
+    httpServer: createLazyHttpServer,
     httpClient: createSocketHttpClient,
   };
 }
@@ -133,26 +131,67 @@ function createStorageOpener({ clock, crypto, logger, warnings }: NodeApiParts):
   };
 }
 
-/** The resolver and the sockets use each other, so the resolver is created at its first use. */
-function createLazyResolver(parts: NodeApiParts): () => DnsResolver {
-  let resolver: DnsResolver | undefined;
-  return () => {
-    if (resolver !== undefined) return resolver;
-    const { clock, crypto, datagrams, streams, host } = parts;
-    resolver = createDnsResolver({ clock, crypto, datagrams, streams, host });
-    return resolver;
+/**
+ * Every agent loads these ports when it starts to listen. Later it may have no free file descriptor
+ * with which to read them.
+ */
+async function loadOnDemandPorts(): Promise<OnDemandPorts> {
+  onDemandPorts ??= await import("./on-demand.ts");
+  return onDemandPorts;
+}
+
+/** Returns a function that creates a port when it is first called. */
+function createOnDemand<Port>(create: (ports: OnDemandPorts) => Port): () => Promise<Port> {
+  let port: Port | undefined;
+  return async () => {
+    const ports = await loadOnDemandPorts();
+    port ??= create(ports);
+    return port;
   };
 }
 
+/** The resolver and the sockets use each other, so it reads the other parts at its first use. */
+function createLazyResolver(parts: NodeApiParts): () => NameResolver {
+  const load = createOnDemand(({ createDnsResolver }) => {
+    const { clock, crypto, datagrams, streams, host } = parts;
+    return createDnsResolver({ clock, crypto, datagrams, streams, host });
+  });
+  const resolver: NameResolver = {
+    resolve: async (name, cancel) => (await load()).resolve(name, cancel),
+    port: async (service, network) => (await load()).port(service, network),
+  };
+  return () => resolver;
+}
+
+function createLazyUdp({ clock }: NodeApiParts): Datagrams {
+  const load = createOnDemand(({ createDatagrams }) => createDatagrams(clock));
+  return { bind: async (at, receive, options) => (await load()).bind(at, receive, options) };
+}
+
+function createLazyHttpServer({ clock, logger, admission, openListener, warnings }: NodeApiParts): HttpServer {
+  const load = createOnDemand(({ createHttpServer }) => createHttpServer(clock, logger, admission, openListener, warnings));
+  return { serve: async (options) => (await load()).serve(options) };
+}
+
 function createRetryingDatagrams({ clock, udp, names, resourceExhaustion }: NodeApiParts): Datagrams {
-  const resolve: DnsResolver["resolve"] = (name, cancel) => names().resolve(name, cancel);
+  const { resolve } = names();
   return {
     // The default of net.inet.udp.maxdgram.
     ...(process.platform === "darwin" && { payloadBytesMax: 9216 }),
-    bind: (at, receive, options) => resourceExhaustion.retry(() => udp.bind(at, receive, options), bindTimeout),
-    joinGroup: (group, via, receive) => joinMulticastGroup(clock, group, via, receive),
-    exchange: (to, payload, options) =>
-      resourceExhaustion.retry((timeout) => exchange({ clock, resolve }, to, payload, { ...options, timeout }), options.timeout),
+    async bind(at, receive, options) {
+      // A runtime may have replaced `udp` with a port that does not load them.
+      await loadOnDemandPorts();
+      return resourceExhaustion.retry(() => udp.bind(at, receive, options), bindTimeout);
+    },
+    async joinGroup(group, via, receive) {
+      const { joinMulticastGroup } = await loadOnDemandPorts();
+      return joinMulticastGroup(clock, group, via, receive);
+    },
+    async exchange(to, payload, options) {
+      const { exchange } = await loadOnDemandPorts();
+      const attempt = (timeout: Millis) => exchange({ clock, resolve }, to, payload, { ...options, timeout });
+      return resourceExhaustion.retry(attempt, options.timeout);
+    },
   };
 }
 

@@ -12,8 +12,6 @@
  * its own socket, and the wildcard socket receives only packets for new addresses, which are
  * discovered that way.
  */
-import { readFile } from "node:fs/promises";
-import { networkInterfaces } from "node:os";
 import type { Bytes } from "../../../../core/base/bytes.ts";
 import { AgentError } from "../../../../core/base/errors/errors.ts";
 import type { Millis } from "../../../../core/base/types/ids.ts";
@@ -21,7 +19,11 @@ import { formatIp } from "../../../../core/formats/go/ip.ts";
 import type { Clock } from "../../../../core/ports/clock.ts";
 import type { DatagramSocket, Datagrams, Packet } from "../../../../core/ports/datagrams.ts";
 import type { Address } from "../../../../core/ports/net.ts";
+import { lazyBuiltin } from "../system/builtin.ts";
 import { isGranted } from "../system/permissions.ts";
+
+const files = lazyBuiltin<typeof import("node:fs/promises")>("node:fs/promises");
+const os = lazyBuiltin<typeof import("node:os")>("node:os");
 
 /** The other sockets that may have the port of a socket. The names are those of node:dgram. */
 export interface PortReuseOptions {
@@ -206,7 +208,7 @@ class WildcardSocket implements DatagramSocket {
 }
 
 function machineAddresses(withV6: boolean): string[] {
-  const found = Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) =>
+  const found = Object.entries(os().networkInterfaces()).flatMap(([name, addresses = []]) =>
     addresses.map(({ address, family }) => ({
       isV6: family === "IPv6",
       host: /^fe[89ab]/i.test(address) && !address.includes("%") ? `${address}%${name}` : address,
@@ -225,7 +227,9 @@ async function destinationOf(client: Address, port: number): Promise<string | un
   const row = new RegExp(`: ([0-9A-F]+):${hex(client.port)} ([0-9A-F]+):${hex(port)} `, "g");
   for (const table of ["/proc/net/udp", "/proc/net/udp6"]) {
     if (!isGranted({ name: "read", path: table })) continue;
-    const text = await readFile(table, "latin1").catch(() => "");
+    const text = await files()
+      .readFile(table, "latin1")
+      .catch(() => "");
     for (const [, near = "", far = ""] of text.matchAll(row)) if (ipIn(near) === client.host) return ipIn(far);
   }
   return undefined;

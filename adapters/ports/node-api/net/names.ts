@@ -1,4 +1,3 @@
-import { readFile } from "node:fs/promises";
 import { AgentError } from "../../../../core/base/errors/errors.ts";
 import { pauseAwareClock } from "../../../../core/ports/clock.ts";
 import type { Host } from "../../../../core/ports/host.ts";
@@ -6,6 +5,7 @@ import { DnsResolver, type DnsResolverOptions } from "../../../../core/protocols
 import { lazyBuiltin } from "../system/builtin.ts";
 import { isGranted } from "../system/permissions.ts";
 
+const files = lazyBuiltin<typeof import("node:fs/promises")>("node:fs/promises");
 const dns = lazyBuiltin<typeof import("node:dns/promises")>("node:dns/promises");
 
 /**
@@ -21,7 +21,11 @@ export function createDnsResolver(
   dependencies: Omit<DnsResolverOptions, "readText" | "systemLookup"> & { readonly host: Host },
 ): DnsResolver {
   const readText = async (path: string): Promise<string | undefined> =>
-    isGranted({ name: "read", path }) ? readFile(path, "utf8").catch(() => undefined) : undefined;
+    isGranted({ name: "read", path })
+      ? files()
+          .readFile(path, "utf8")
+          .catch(() => undefined)
+      : undefined;
   // The system's resolver needs no permission to read its files.
   const usesSystemResolver =
     systemsWithOtherSources.includes(dependencies.host.platform) || !isGranted({ name: "read", path: resolverFile });

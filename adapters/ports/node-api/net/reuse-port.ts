@@ -3,7 +3,6 @@
  * the first option shares a port with sockets of the same user. The second shares it with every
  * user, who can then receive the agent's packets and answer them.
  */
-import { networkInterfaces } from "node:os";
 import { equalBytes } from "../../../../core/base/bytes.ts";
 import { parseIp } from "../../../../core/formats/go/ip.ts";
 import type { Address } from "../../../../core/ports/net.ts";
@@ -12,6 +11,7 @@ import { cLibrary } from "../system/c-library.ts";
 import type { CLibrary } from "../system/c-signatures.ts";
 import { isGranted } from "../system/permissions.ts";
 
+const os = lazyBuiltin<typeof import("node:os")>("node:os");
 const util = lazyBuiltin<typeof import("node:util")>("node:util");
 
 /** The values of these names on Linux. */
@@ -81,6 +81,9 @@ function socketAddress(family: number, { host, port }: Address): Uint8Array {
   if (family === inetFamily) address.set(bytes.subarray(-4), 4);
   else address.set(bytes, 8);
   if (zone !== undefined)
-    new Uint32Array(address.buffer)[6] = networkInterfaces()[zone]?.find((one) => one.scopeid)?.scopeid ?? 0;
+    new Uint32Array(address.buffer)[6] =
+      os()
+        .networkInterfaces()
+        [zone]?.find((one) => one.scopeid)?.scopeid ?? 0;
   return address;
 }

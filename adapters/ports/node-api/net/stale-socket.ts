@@ -3,8 +3,6 @@
  * path. Such a file may be removed, but never one whose owner is alive.
  */
 
-import { link, lstat, rename, unlink } from "node:fs/promises";
-import { connect } from "node:net";
 import { dirname, join } from "node:path";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { errnoOf } from "../system/go-errors.ts";
@@ -12,6 +10,8 @@ import { openSafeName, withSafeTarget } from "../system/safe-path.ts";
 import { outputOf } from "../system/system-program.ts";
 import { isStreamSocketBound } from "./unix-datagrams.ts";
 
+const files = lazyBuiltin<typeof import("node:fs/promises")>("node:fs/promises");
+const net = lazyBuiltin<typeof import("node:net")>("node:net");
 const crypto = lazyBuiltin<typeof import("node:crypto")>("node:crypto");
 
 /** The errors for a socket without a listener. macOS reports the last one for a non-socket file. */
@@ -34,19 +34,24 @@ export async function removeStaleSocket(path: string): Promise<boolean> {
 }
 
 async function removeIfStale(path: string): Promise<boolean> {
-  const found = await lstat(path).catch(() => undefined);
+  const found = await files()
+    .lstat(path)
+    .catch(() => undefined);
   if (found === undefined || !found.isSocket() || (await hasListener(path))) return false;
   // A short name, because the path of a socket has 107 bytes at most.
   const aside = join(dirname(path), `~${crypto().randomBytes(2).toString("hex")}`);
   try {
-    await rename(path, aside);
+    await files().rename(path, aside);
   } catch {
     return false; // listening will fail, too, and tell why
   }
   const alive = await hasListener(aside);
   // A link does not replace what a third process may have put there meanwhile.
-  if (alive) await link(aside, path).catch(() => undefined);
-  await unlink(aside);
+  if (alive)
+    await files()
+      .link(aside, path)
+      .catch(() => undefined);
+  await files().unlink(aside);
   return !alive;
 }
 
@@ -78,7 +83,9 @@ export async function probeSocket(path: string, ending = ` ${path}`): Promise<Li
 
 function connectAndClose(path: string): Promise<void> {
   return new Promise((resolve, reject) => {
-    const socket = connect(path, () => resolve(void socket.destroy())).on("error", reject);
+    const socket = net()
+      .connect(path, () => resolve(void socket.destroy()))
+      .on("error", reject);
   });
 }
 

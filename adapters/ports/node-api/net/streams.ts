@@ -20,6 +20,8 @@ const net = lazyBuiltin<typeof import("node:net")>("node:net");
 /** Where to connect: an address, or the path of a Unix socket. */
 export type DialTarget = Address | { readonly path: string };
 
+export type NameResolver = Pick<DnsResolver, "resolve" | "port">;
+
 /**
  * An idle connection gets a keepalive probe after this time, as in Go. Otherwise firewalls drop it,
  * and a peer that has lost power is never noticed.
@@ -52,7 +54,7 @@ export function createStreams({ clock, names, admission, resourceExhaustion, ope
 interface StreamsOptions {
   readonly clock: Clock;
   /** Called when the first name has to be resolved. */
-  readonly names: () => DnsResolver;
+  readonly names: () => NameResolver;
   readonly admission: ConnectionAdmission;
   readonly resourceExhaustion: ExhaustionRetrier;
   /** Default: listeners of node:net. */
@@ -65,7 +67,7 @@ export interface SocketOptions extends DialOptions {
 }
 
 /** Connects a socket, which is paused at first. Rejects as described at `Streams.connect`. */
-export function connectSocket(time: Clock, names: () => DnsResolver, to: DialTarget, options: SocketOptions): Promise<Socket> {
+export function connectSocket(time: Clock, names: () => NameResolver, to: DialTarget, options: SocketOptions): Promise<Socket> {
   // After a long turn, the timer would fire before the runtime reports an established connection.
   const clock = pauseAwareClock(time);
   const { from, cancel, timeout, allowsHalfOpen = false } = options;

@@ -9,7 +9,6 @@
  * If none of them exists, as in a small container, the runtime's own list is used. On Windows and
  * macOS, the system's store is added unless one of the first two variables is set.
  */
-import { readdir, readFile, readlink, stat } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import type { Millis } from "../../../../core/base/types/ids.ts";
 import { splitCertificates } from "../../../../core/formats/codec/pem.ts";
@@ -17,6 +16,7 @@ import type { Clock } from "../../../../core/ports/clock.ts";
 import { lazyBuiltin } from "../system/builtin.ts";
 import { isGranted } from "../system/permissions.ts";
 
+const files = lazyBuiltin<typeof import("node:fs/promises")>("node:fs/promises");
 const tls = lazyBuiltin<typeof import("node:tls")>("node:tls");
 
 /** Where distributions keep all CAs in one file. */
@@ -108,23 +108,33 @@ function readStore(): readonly string[] {
 }
 
 async function stampOf(path: string): Promise<string> {
-  const found = await stat(path).catch(() => undefined);
+  const found = await files()
+    .stat(path)
+    .catch(() => undefined);
   return found === undefined ? "" : `${found.mtimeMs}:${found.size}:${found.ino}`;
 }
 
 async function trusted({ bundles, directories, extra, usesStore }: Sources): Promise<string[]> {
   const found = new Map<string, string>();
   const add = async (path: string): Promise<boolean> => {
-    const content = await readFile(path, "latin1").catch(() => undefined);
+    const content = await files()
+      .readFile(path, "latin1")
+      .catch(() => undefined);
     for (const certificate of splitCertificates(content ?? "")) found.set(withoutBlanks(certificate), certificate);
     return content !== undefined;
   };
   for (const path of bundles) if (await add(path)) break;
   for (const directory of directories) {
-    for (const name of (await readdir(directory).catch(() => [])).slice(0, filesMax)) {
+    for (const name of (
+      await files()
+        .readdir(directory)
+        .catch(() => [])
+    ).slice(0, filesMax)) {
       const path = join(directory, name);
       // Distributions link each certificate a second time under its hash ("002c0b4f.0").
-      const target = await readlink(path).catch(() => undefined);
+      const target = await files()
+        .readlink(path)
+        .catch(() => undefined);
       if (target === undefined || target.includes("/")) await add(path);
     }
   }

@@ -5,6 +5,7 @@
  */
 import { keepIgnoringHangups } from "../../../ports/node-api/host/nohup.ts";
 import { requireValidEncoding } from "../../../ports/node-api/host/start-encoding.ts";
+import { useCompileCache } from "./compile-cache.ts";
 import { isLongRunning } from "./long-running.ts";
 import { exitWithParent, replaceProcess } from "./replace-process.mjs";
 
@@ -24,6 +25,8 @@ if (needsRestartWithFlags()) {
   requireValidEncoding(args);
   void restartWithFlags();
 } else {
+  // An agent starts rarely, and should write nothing outside of its data directory.
+  if (runtime === "node" && !isLongRunning(args)) useCompileCache();
   void load(`./consul-${runtime}.mjs`);
 }
 
