@@ -3,8 +3,8 @@
  * timers, and stays small enough for a web page. docs/guides/client.md is its guide.
  *
  * ```
- * lock.ts ─► kv.ts, service.ts ─► watch.ts ─► transport.ts ─► fetch
- *    └─────► lease.ts, register.ts ──────────────┘              errors.ts and waiting.ts serve all
+ * kv.ts, service.ts ─► watch.ts ─► transport.ts ─► fetch
+ * lock.ts, register.ts ───────────────┘              errors.ts and waiting.ts serve all
  * ```
  *
  * - A write of the user is sent once. Only requests that do no harm twice go to a second agent.
@@ -13,10 +13,17 @@
  * - Nothing runs in the background but watches, locks and registrations. shutdown.ts ends them.
  */
 import { type BasicClient, createClientParts } from "./create.ts";
+import type { AcquireLock } from "./lock.ts";
 import { type BasicClientOptions, basicClientRules, parseClientOptions } from "./options.ts";
 
 export { ConsulError } from "./errors.ts";
 export type * from "./types.ts";
+
+/** Few pages take a lock, so only those load the protocol. */
+const acquireLock: AcquireLock = async (agent, options) => {
+  const protocol = await import("../../core/protocols/lock/lock.ts");
+  return protocol.acquireLock(agent, options);
+};
 
 /**
  * Creates a small client for web pages, from options or from an address. It sends no request until
@@ -30,5 +37,5 @@ export type * from "./types.ts";
  * for await (const flags of kv.watchList("flags/")) console.log(flags);
  */
 export function createBasicClient(options: BasicClientOptions | string = {}): BasicClient {
-  return createClientParts(parseClientOptions(basicClientRules, options)).client;
+  return createClientParts(parseClientOptions(basicClientRules, options), acquireLock).client;
 }

@@ -6,7 +6,7 @@ import { withDefaults } from "./defaults.ts";
 import type { RegistrationOptions } from "./definition.ts";
 import { createHealth, type Health } from "./health.ts";
 import { createKv, type Kv } from "./kv.ts";
-import { type LockOptions, lock, type Work } from "./lock.ts";
+import { type AcquireLock, type LockOptions, lock, type Work } from "./lock.ts";
 import { type RequestOptions, requestRules, type WatchOptions, watchRules } from "./options.ts";
 import { type Registration, register } from "./register.ts";
 import { createServiceLookup, type Service, type ServiceOptions } from "./service.ts";
@@ -39,14 +39,18 @@ export interface BasicClient {
   service(name: string, options?: ServiceOptions): Service;
 
   /**
-   * Waits for the lock on `key`, runs `work`, and releases the lock when `work` has settled.
+   * Waits for the lock on `key`, runs `work`, and releases the lock when `work` has settled. With
+   * `options.limit`, that many may hold the lock at once.
+   *
+   * It also excludes the command `consul lock KEY`, if the token may write the key `KEY/.lock`.
    *
    * @returns The result of `work`.
    * @throws {ConsulError} `"lock-lost"` if the lock was lost meanwhile, whatever `work` returned.
    *   `"contended"` if `options.wait` has passed, `"closed"` if the client is closed, and
-   *   `"bad-request"` if the key holds data that the lock would erase.
+   *   `"bad-request"` if the key holds data that the lock would erase, or if others use it with
+   *   another limit.
    * @example
-   * await consul.lock("jobs/report/.lock", async ({ signal }) => {
+   * await consul.lock("jobs/report", async ({ signal }) => {
    *   await fetch("https://example.com/report", { method: "POST", signal });
    * });
    */
@@ -123,7 +127,11 @@ export interface ClientParts {
 
 export type LifecycleHooks = Partial<Pick<Lifecycle, "onChange" | "platform">>;
 
-export function createClientParts(options: TransportOptions, { onChange, platform }: LifecycleHooks = {}): ClientParts {
+export function createClientParts(
+  options: TransportOptions,
+  acquireLock: AcquireLock,
+  { onChange, platform }: LifecycleHooks = {},
+): ClientParts {
   const transport = createTransport(options);
   const lifecycle: Lifecycle = { options, participants: new Set(), report: transport.report, onChange, platform };
 
@@ -138,7 +146,7 @@ export function createClientParts(options: TransportOptions, { onChange, platfor
     kv: createKv(tracked),
     health: createHealth(tracked),
     service: (name, options) => createServiceLookup(tracked, name, options),
-    lock: (key, work, options) => lock(transport, lifecycle, key, work, options),
+    lock: (key, work, options) => lock({ transport, lifecycle, acquireLock }, key, work, options),
     register: (options) => register(transport, lifecycle, options),
     watch: (path: string, options?: WatchOptions) =>
       watch(tracked, path, parseOptions(watchRules, options), (body: never) => body),

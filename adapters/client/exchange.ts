@@ -80,7 +80,9 @@ export async function exchange<Body>(
   } catch (cause) {
     signal?.throwIfAborted();
     if (cause instanceof ConsulError) throw cause;
-    throw new ConsulError("unavailable", `${subject} failed (${describeError(cause)}). Does an agent run there?`, { cause });
+    // An agent holds a request while it has no leader.
+    const advice = limit.signal.aborted ? "Is the agent up, and does its cluster have a leader?" : "Does an agent run there?";
+    throw new ConsulError("unavailable", `${subject} failed (${describeError(cause)}). ${advice}`, { cause });
   } finally {
     limit.abort();
   }

@@ -11,22 +11,23 @@ import {
   period,
   type Rules,
 } from "../../core/base/argument-rules.ts";
-import {
-  fencingTokenOf,
-  lockFlagValue as flags,
-  lockRetryInterval,
-  sessionTtlDefault,
-} from "../../core/scheduling/time/lease.ts";
+import { messageOf } from "../../core/base/errors/message.ts";
+import type { acquireLock, HeldLock } from "../../core/protocols/lock/lock.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 import { withDefaults } from "./defaults.ts";
 import type { Value } from "./entry.ts";
-import { ConsulError } from "./errors.ts";
-import { createKv, type Kv, keyPath } from "./kv.ts";
-import { type ClientLease, createLease, sessionWriteOptions } from "./lease.ts";
+import { ConsulError, isTemporary } from "./errors.ts";
+import { createLockAgent, ownKeyOf } from "./lock-agent.ts";
 import { encodeBody } from "./options.ts";
 import { addParticipant, type Lifecycle, rejectAsClosed } from "./shutdown.ts";
-import { retryUntilAborted, type Transport } from "./transport.ts";
-import { abortAfter, linkedAbortController, pause } from "./waiting.ts";
+import type { Transport } from "./transport.ts";
+import { abortAfter, linkedAbortController, whenAborted } from "./waiting.ts";
+
+/** The protocol is a parameter, so that the basic client can load it with its first lock. */
+export type AcquireLock = typeof acquireLock;
+
+/** The end of the key that `consul lock NAME` uses. */
+const commandKeySuffix = /\/\.lock$/;
 
 /** Consul cuts a lock-delay to a minute, and the lease relies on one as long as the TTL. */
 const ttlMax = 60_000;
@@ -44,6 +45,11 @@ export interface WorkContext {
 
 /** The options of `lock`. */
 export interface LockOptions {
+  /**
+   * How many may hold the lock at once. Above 1, the lock is a semaphore, which shares its slots
+   * with `consul lock -n`. All contenders must give the same limit. Default: 1.
+   */
+  readonly limit?: number;
   /** Ends the waiting, or aborts the work's signal. The lock is held until the work has settled. */
   readonly signal?: AbortSignal;
   /**
@@ -56,7 +62,10 @@ export interface LockOptions {
    * Default: 15 s.
    */
   readonly ttl?: Duration;
-  /** The value of the key while the lock is held, such as the address of the holder. */
+  /**
+   * The value of the key while the lock is held, such as the address of the holder. With a `limit`,
+   * each holder has its own key below the name.
+   */
   readonly value?: Value;
   /**
    * The datacenter of the key and of the session. Consul creates a session only if the agent's node
@@ -66,6 +75,7 @@ export interface LockOptions {
 }
 
 const lockRules: Rules<LockOptions> = {
+  limit: integer(1),
   signal: abortSignal,
   wait: duration,
   ttl: period,
@@ -73,9 +83,14 @@ const lockRules: Rules<LockOptions> = {
   datacenter: nonEmpty,
 };
 
+interface LockContext {
+  readonly transport: Transport;
+  readonly lifecycle: Lifecycle;
+  readonly acquireLock: AcquireLock;
+}
+
 export async function lock<Result>(
-  transport: Transport,
-  lifecycle: Lifecycle,
+  { transport, lifecycle, acquireLock }: LockContext,
   key: string,
   work: Work<Result>,
   given?: LockOptions,
@@ -87,7 +102,8 @@ export async function lock<Result>(
 
   // A lock must not act on stale reads, so it takes only the datacenter from the client's defaults.
   const datacenter = options.datacenter ?? lifecycle.options.datacenter;
-  const running = runLocked(withDefaults(transport, { datacenter }), key, work, { ...options, signal: stopping.signal });
+  const acquiring = acquire(withDefaults(transport, { datacenter }), acquireLock, key, { ...options, signal: stopping.signal });
+  const running = acquiring.then((held) => hold(transport, held, { key, work, limit: options.limit, stop: stopping.signal }));
 
   const remove = addParticipant(lifecycle, {
     // Waiting for a lock ends only in this step, because a draining request may need the lock.
@@ -108,100 +124,71 @@ export async function lock<Result>(
   }
 }
 
-async function runLocked<Result>(
+async function acquire(
   transport: Transport,
+  acquireLock: AcquireLock,
   key: string,
-  work: Work<Result>,
-  options: Parsed<LockOptions>,
-): Promise<Result> {
-  const { ttl = sessionTtlDefault, wait = Infinity, value } = options;
-  parseArgument(integer(1, ttlMax), ttl, "options.ttl");
-  const path = keyPath(key);
-  const kv = createKv(transport);
-  const waiting = linkedAbortController(options.signal);
+  { limit = 1, ttl, wait = Infinity, value, signal }: Parsed<LockOptions>,
+): Promise<HeldLock> {
+  parseArgument(nonEmpty, key, "The key");
+  if (ttl !== undefined) parseArgument(integer(1, ttlMax), ttl, "options.ttl");
+  const waiting = linkedAbortController(signal);
   let hasWaited = false;
 
-  /** Resolves with the fencing token when the session holds the key. */
-  async function acquire({ session }: ClientLease, signal: AbortSignal): Promise<number> {
-    for (;;) {
-      await transport.send(path, { ...sessionWriteOptions, query: { acquire: session, flags }, body: value, signal });
-      const entry = await kv.get(key, { consistency: "consistent", signal });
-      const fence = fencingTokenOf(session, entry);
-      if (fence !== undefined) return fence;
-
-      if (!hasWaited && wait < Infinity) {
-        abortAfter(waiting, wait, () => new ConsulError("contended", `The lock "${key}" is taken`));
-      }
-
-      hasWaited = true;
-
-      // A key without a holder that cannot be acquired is in its lock-delay.
-      if (entry?.session) await untilReleasedBy(entry.session, signal);
-      else await pause(lockRetryInterval, signal);
-    }
-  }
-
-  async function untilReleasedBy(session: string, signal: AbortSignal): Promise<void> {
-    for await (const entry of kv.watch(key, { consistency: "consistent", signal })) {
-      if (entry?.session !== session) return;
-    }
-  }
-
-  async function hold(lease: ClientLease, fence: number): Promise<Result> {
-    const { signal } = linkedAbortController(options.signal, lease.signal);
-    untilReleasedBy(lease.session, lease.signal).then(() => lease.end("its key or its session was removed"), lease.end);
-    try {
-      return await work({ signal, fence });
-    } finally {
-      lease.verify();
-    }
-  }
-
-  /** Frees the key first, because the end of a session that holds it begins a lock-delay. */
-  async function release({ session, end }: ClientLease): Promise<void> {
-    end("it was released");
-    await transport.send(path, { ...sessionWriteOptions, query: { release: session, flags } });
-    await transport.send(`/v1/session/destroy/${session}`, sessionWriteOptions);
-  }
-
-  const newLease = () => createLease(transport, key, ttl, waiting.signal);
   try {
-    await refuseData(kv, key, waiting.signal);
-    // The first failure goes to the caller, because Consul also answers a wrong TTL with 500.
-    let lease = await newLease();
-    for (;;) {
-      const { signal } = linkedAbortController(waiting.signal, lease.signal);
-      let hasBegun = false;
-      try {
-        const fence = await retryUntilAborted(transport, signal, () => acquire(lease, signal));
-        lease.verify();
-        hasBegun = true;
-        return await hold(lease, fence);
-      } catch (error) {
-        // A contender that loses its session goes on waiting with a new one.
-        if (hasBegun || !lease.signal.aborted) throw error;
-      } finally {
-        await release(lease).catch(transport.report);
-      }
-
-      lease = await retryUntilAborted(transport, waiting.signal, newLease);
-    }
+    const held = await acquireLock(createLockAgent(transport), {
+      prefix: key.replace(commandKeySuffix, ""),
+      limit,
+      ownKey: ownKeyOf(transport, key),
+      value: value === undefined ? undefined : new Uint8Array(await new Response(value as BodyInit).arrayBuffer()),
+      sessionName: key,
+      ttl,
+      stop: waiting.signal,
+      conflict: ({ explanation }) => new ConsulError("bad-request", explanation),
+      mayRetry: isTemporary,
+      onContended() {
+        if (hasWaited || wait === Infinity) return;
+        hasWaited = true;
+        abortAfter(waiting, wait, () => new ConsulError("contended", `The lock "${key}" is taken`));
+      },
+    });
+    if (held === undefined) throw waiting.signal.reason;
+    return held;
   } finally {
     waiting.abort();
   }
 }
 
-/** A lock overwrites the value and the flags of its key, so the key must not hold data. */
-async function refuseData(kv: Kv, key: string, signal: AbortSignal): Promise<void> {
-  const entry = await kv.get(key, { signal });
-  if (!entry) return;
+interface Holding<Result> {
+  readonly key: string;
+  readonly work: Work<Result>;
+  readonly limit: number | undefined;
+  readonly stop: AbortSignal;
+}
 
-  const isLock = Boolean(entry.session) || entry.flags === BigInt(flags);
-  if (isLock) return;
+async function hold<Result>(
+  { report }: Transport,
+  held: HeldLock,
+  { key, work, limit = 1, stop }: Holding<Result>,
+): Promise<Result> {
+  const { fence, lease } = held;
+  const lost = new AbortController();
+  const onLost = (why: unknown): void => lost.abort(new ConsulError("lock-lost", `The lock "${key}" is lost: ${messageOf(why)}`));
+  const { signal } = linkedAbortController(stop, lost.signal);
+  whenAborted(lease.ended, () => onLost(lease.ended.reason));
+  // The lease bounds the time without an agent, so no number of failed reads ends the lock.
+  void held.monitor({ retriesMax: Infinity, polls: true, onLost }, lost.signal);
 
-  const hasValue = entry.bytes().length > 0;
-  if (hasValue || entry.flags !== 0n) {
-    const erased = hasValue ? "value" : "flags";
-    throw new ConsulError("bad-request", `A lock would erase the ${erased} of "${key}". Lock "${key}/.lock"`);
+  try {
+    return await Promise.try(work, { signal, fence }).finally(() => {
+      lease.verify();
+      lost.signal.throwIfAborted();
+    });
+  } finally {
+    const hasKeptLock = !lost.signal.aborted;
+    onLost("it was released");
+    await (hasKeptLock ? held.release(stop).catch(report) : held.withdraw());
+    // The last holder removes a semaphore, so that its limit can change.
+    if (limit > 1) await held.cleanUp().catch(report);
   }
 }

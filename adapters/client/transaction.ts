@@ -5,7 +5,7 @@ import { parseWithExactFlags, stringifyWithExactFlags } from "../../core/formats
 import { parseArgument, parseOptions } from "./arguments.ts";
 import { type Entry, entryOf, flagsRule, type RawKvPair, type Value } from "./entry.ts";
 import { ConsulError } from "./errors.ts";
-import type { ReadPermission } from "./exchange.ts";
+import type { ApiRequest, ReadPermission } from "./exchange.ts";
 import { encodeBody, type ReadOptions, readRules } from "./options.ts";
 import type { Transport } from "./transport.ts";
 
@@ -85,6 +85,8 @@ const operationRule: Rule<ParsedOperation> = (given, name) => {
   return parseFields<Pick<ParsedOperation, "verb" | "key">>(rules, required, given, name);
 };
 
+type AnyOperation = Omit<ParsedOperation, "verb"> & { readonly verb: string };
+
 export async function runTransaction(
   transport: Transport,
   given: readonly KvOperation[],
@@ -93,13 +95,8 @@ export async function runTransaction(
   const operations = parseArgument(listOf(operationRule), given, "operations");
   const options = parseOptions(readRules, givenOptions);
 
-  const encoded = await Promise.all(operations.map(encodeOperation));
-  const { Results, Errors } = await transport.send<RawOutcome>("/v1/txn", {
+  const { Results, Errors } = await sendTransaction(transport, operations, {
     ...options,
-    method: "PUT",
-    body: stringifyWithExactFlags(encoded),
-    parse: parseOutcome,
-    acceptedStatus: rollbackStatus,
     permissionsInDoubt: (outcome) => emptyReads(operations, outcome as RawOutcome),
   });
 
@@ -114,6 +111,17 @@ export async function runTransaction(
   });
 
   return { ok: false, errors };
+}
+
+/** Also takes the verb "lock", which only the client itself uses. */
+export async function sendTransaction(
+  transport: Transport,
+  operations: readonly AnyOperation[],
+  request: ApiRequest,
+): Promise<RawOutcome> {
+  const encoded = await Promise.all(operations.map(encodeOperation));
+  const body = stringifyWithExactFlags(encoded);
+  return transport.send("/v1/txn", { ...request, method: "PUT", body, parse: parseOutcome, acceptedStatus: rollbackStatus });
 }
 
 /** `get` and `get-tree` are not refused, but leave out the keys that the token may not read. */
@@ -136,7 +144,7 @@ function parseOutcome(text: string): RawOutcome {
   return outcome;
 }
 
-async function encodeOperation({ verb, key, value, flags, index, session }: ParsedOperation): Promise<object> {
+async function encodeOperation({ verb, key, value, flags, index, session }: AnyOperation): Promise<object> {
   const bytes = new Uint8Array(await new Response(value).arrayBuffer());
   return { KV: { Verb: verb, Key: key, Value: bytes.toBase64(), Flags: flags?.toString(), Index: index, Session: session } };
 }

@@ -1,4 +1,5 @@
 /** Pauses and cancellation that leave no timer and no listener behind. */
+import type { Cancel } from "../../core/base/types/cancel.ts";
 import { backoffDelay } from "../../core/scheduling/limits/backoff.ts";
 
 const backoffMin = 100;
@@ -22,7 +23,7 @@ export function linkedAbortController(...parents: readonly (AbortSignal | undefi
 }
 
 /** Calls `act` at once if the signal has aborted already. Returns a function that cancels. */
-export function whenAborted(signal: AbortSignal, act: () => void): () => void {
+export function whenAborted(signal: Cancel, act: () => void): () => void {
   if (signal.aborted) act();
   else signal.addEventListener("abort", act);
   return () => signal.removeEventListener("abort", act);

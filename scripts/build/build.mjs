@@ -97,7 +97,7 @@ await build({ ...portable, entryPoints: { client: "adapters/client/fetch/fetch.t
 // The basic client is for web pages, so it needs no module of Node, Bun or Deno.
 const define = { "globalThis.process.getBuiltinModule": "undefined" };
 const basicClientBuild = { ...portable, entryPoints: { "client-basic": basicClient }, minify: true, define };
-await build(basicClientBuild);
+await build({ ...basicClientBuild, splitting: true, chunkNames: "chunks/client-basic-[name]-[hash]" });
 await compress(join(outdir, "client-basic.mjs"));
 const program = {
   ...common,

@@ -37,7 +37,7 @@ const layers = {
   ],
   protocols: [
     ["core/protocols"],
-    ["core/protocols/raft", "core/protocols/swim", "core/protocols/rpc", "core/protocols/dns"],
+    ["core/protocols/raft", "core/protocols/swim", "core/protocols/rpc", "core/protocols/dns", "core/protocols/lock"],
     ["core/protocols/serf", "core/protocols/peers"],
   ],
   state: [

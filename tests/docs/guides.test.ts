@@ -24,7 +24,6 @@ const guides = [
   "rendezvous",
   "secure-cluster",
   "services",
-  "sessions",
   "sizing",
   "tls",
   "troubleshooting",

@@ -43,7 +43,6 @@ async function openPage(test: TestContext, page: string, heading?: string) {
   };
 }
 
-// The election spends half a minute waiting for a session to expire. The others run meanwhile.
 describe("the recipes and JavaScript guides", { skip: missingTerminal(), concurrency: 2 }, () => {
   before(installPackage);
 
@@ -53,18 +52,29 @@ describe("the recipes and JavaScript guides", { skip: missingTerminal(), concurr
     assert.deepEqual([code, stderr], [0, ""]);
   });
 
-  it("the leader election recipe has one leader at a time, and fails over after SIGTERM and a crash", async (test) => {
-    const page = await openPage(test, "recipes/leader-election");
+  it("the lock guide's examples run, with one leader at a time and one run for each scheduled time", async (test) => {
+    const page = await openPage(test, "guides/sessions");
+    await page.outputOf('alias consul="npx consul"');
     await page.followThrough("worker.mjs b");
     await waitFor(
       () => page.outputOf("curl -s localhost:8500/v1/session/list | jq length"),
       (contenders) => contenders === "2\n",
     );
-    await page.followToEnd();
+    await page.followThrough("for replica");
+
+    const readLog = async () => (await page.linesOf("cron.log")).map((line) => line.split(" ") as [string, string]);
+    const triedByAll = (log: readonly [string, string][]) =>
+      [...Map.groupBy(log, ([time]) => time).values()].filter(({ length }) => length === 3);
+    const log = await waitFor(readLog, (log) => triedByAll(log).length >= 3);
+    for (const tries of triedByAll(log)) {
+      assert.deepEqual(tries.map(([, outcome]) => outcome).sort(), ["runs", "skips", "skips"]);
+    }
+
     const lines = (await page.linesOf("workers.log")).map((line) => line.split(" with fence "));
-    assert.equal(lines.map(([event]) => event).join(), "a leads,a stops,b leads,c leads,c stops");
-    const [a = 0, b = 0, c = 0] = lines.flatMap(([, fence]) => (fence ? Number(fence) : []));
-    assert.ok(a < b && b < c, `the fences are ${a}, ${b} and ${c}`);
+    assert.equal(lines.map(([event]) => event).join(), "a leads,a stops,b leads,b stops");
+    const [a = 0, b = 0] = lines.flatMap(([, fence]) => (fence ? Number(fence) : []));
+    assert.ok(a < b, `the fences are ${a} and ${b}`);
+    await page.followToEnd();
   });
 
   it("the zero-downtime recipe replaces a service under load without a failed POST", async (test) => {
@@ -85,31 +95,6 @@ describe("the recipes and JavaScript guides", { skip: missingTerminal(), concurr
     const counts = await page.outputOf("node count.mjs");
     // The mean is 50, and the standard deviation 6.7.
     assert.ok(Math.abs(Number(/v2: (\d+)/.exec(counts)?.[1]) - 50) <= 35, counts);
-    await page.followToEnd();
-  });
-
-  it("the cron recipe runs each scheduled time once among three replicas, and a crash loses at most one run", async (test) => {
-    const page = await openPage(test, "recipes/cron-job");
-    const readLog = async () => (await page.linesOf("cron.log")).map((line) => line.split(" ") as [string, string, string]);
-    async function timesTriedBy(replicas: number): Promise<string[]> {
-      const times = (await readLog()).map(([time]) => time).sort();
-      return [...new Set(times)].filter((time) => times.filter((other) => other === time).length >= replicas);
-    }
-    await page.followThrough("for replica");
-    const [first = ""] = await waitFor(
-      () => timesTriedBy(3),
-      ({ length }) => length >= 2,
-    );
-    await page.followThrough("kill -9");
-    const crash = new Date().toISOString();
-    const tried = await waitFor(
-      () => timesTriedBy(2),
-      (times) => times.filter((time) => time > crash).length >= 3,
-    );
-    const runs = (await readLog()).filter(([, , outcome]) => outcome === "runs").map(([time]) => time);
-    assert.deepEqual(runs, [...new Set(runs)]);
-    const lost = tried.filter((time) => time >= first && !runs.includes(time));
-    assert.ok(lost.length <= 1 && lost.every((time) => time <= crash), `lost ${lost} with a crash at ${crash}`);
     await page.followToEnd();
   });
 

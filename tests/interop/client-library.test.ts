@@ -42,7 +42,30 @@ describe("proconsul/client against the real Consul", { skip: "missing" in found 
     const command = (timeout: string) =>
       runPeer(path, ["lock", `-http-addr=${address}`, `-timeout=${timeout}`, "job", "echo held"]);
     const work = () => assert.rejects(command("10ms"), /timeout during lock acquisition/);
-    await createBasicClient({ address, timeout: waitLimit }).lock("job/.lock", work, { ttl: 60_000 });
+    await createBasicClient({ address, timeout: waitLimit }).lock("job", work, { ttl: 60_000 });
     assert.equal(await command(`${waitLimit}ms`), "held\n");
+  });
+
+  it("lock() of proconsul/client shares the slots of a semaphore with Consul's `consul lock -n`", async () => {
+    const consul = createBasicClient({ address, timeout: waitLimit });
+    const command = (timeout: string, child: string) =>
+      runPeer(path, ["lock", `-http-addr=${address}`, "-n=2", `-timeout=${timeout}`, "slots", child]);
+    const withSlot = (work: () => unknown) => consul.lock("slots", work, { limit: 2, ttl: 60_000, wait: 0 });
+    await withSlot(() => withSlot(() => assert.rejects(command("10ms", "true"), /timeout during lock acquisition/)));
+
+    await withSlot(async () => {
+      const kv = `"${path}" kv`;
+      const flag = `-http-addr=${address}`;
+      const child = `${kv} put ${flag} begun; until ${kv} get ${flag} finish; do sleep 0.1; done`;
+      const other = command(`${waitLimit}ms`, child);
+      for await (const entry of consul.kv.watch("begun")) if (entry) break;
+      await assert.rejects(
+        withSlot(() => {}),
+        { code: "contended" },
+      );
+      await consul.kv.put("finish", "");
+      await other;
+      assert.equal(await withSlot(() => "held"), "held");
+    });
   });
 });

@@ -13,5 +13,7 @@ const gzippedBytesMax = 14_000;
 it("proconsul/client/basic is under 14 KB gzipped", () => {
   const { length } = gzipSync(built);
   console.log(`MEASURED: proconsul/client/basic has ${built.length} bytes, ${length} gzipped`);
+  // A file that it imports statically would be loaded, too, without being counted.
+  assert.doesNotMatch(built, /\b(?:from|import)\s*"/);
   assert.ok(length < gzippedBytesMax, `${length} bytes`);
 });

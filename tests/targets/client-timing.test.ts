@@ -1,16 +1,16 @@
 /** The built `proconsul/client` in virtual time, before agents that a script plays. */
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { compileFunction } from "node:vm";
-import { transformSync } from "esbuild";
+import { buildSync } from "esbuild";
 import type { BasicClient, BasicClientOptions, WorkContext } from "../../adapters/client/basic.ts";
 import type { Timer } from "../../core/ports/clock.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { root } from "../support/program.ts";
 import { settle, VirtualClock } from "../support/virtual-clock.ts";
 
-const built = readFileSync(join(root, "dist/client-basic.mjs"), "utf8");
-const { code } = transformSync(built, { format: "iife", globalName: "library" });
+const entryPoints = [join(root, "dist/client-basic.mjs")];
+const { outputFiles } = buildSync({ entryPoints, bundle: true, write: false, format: "iife", globalName: "library" });
+const code = outputFiles[0]!.text;
 const load = compileFunction(`${code}; return library`, ["setTimeout", "clearTimeout", "performance", "globalThis"]);
 const silence = new Promise<never>(() => {});
 const respond = (body: unknown, index = 1): Response => Response.json(body, { headers: { "X-Consul-Index": `${index}` } });
@@ -36,7 +36,10 @@ function granting(renew: Script): Script {
   return (url, init) => {
     if (url.pathname.includes("/renew/")) return renew(url, init);
     if (init.method === "PUT") return respond({ ID: "mine" });
-    return url.searchParams.has("index") ? silence : respond([{ Session: "mine", ModifyIndex: 7 }]);
+    const Key = url.pathname.replace("/v1/kv/", "");
+    return url.searchParams.has("index")
+      ? silence
+      : respond([{ Key, Session: "mine", ModifyIndex: 7, Flags: "3304740253564472344" }]);
   };
 }
 
@@ -145,7 +148,7 @@ describe("client.lock", () => {
 
   it("client.lock rejects a key that holds data, unless a previous lock holder left it", async () => {
     const lockOver = (flags: bigint) => {
-      const before = [new Response(`[{"Value":"${btoa("data")}","Flags":${flags}}]`)];
+      const before = [respond([{ Key: "k", Value: btoa("data"), Flags: `${flags}` }])];
       const agent = granting(() => silence);
       return stage((url, init) => (init.method === "GET" && before.pop()) || agent(url, init)).consul.lock("k", () => "held");
     };

@@ -10,6 +10,7 @@ import {
   rule,
   timeLimit,
 } from "../../../core/base/argument-rules.ts";
+import { acquireLock } from "../../../core/protocols/lock/lock.ts";
 import { type ClientParts, createClientParts, type LifecycleHooks } from "../create.ts";
 import { withDefaults } from "../defaults.ts";
 import { ConsulError } from "../errors.ts";
@@ -80,7 +81,7 @@ export function assembleClient<OwnSender extends Sender>(
   createSender: (options: ClientOptions, transport: Transport, onPrepared: () => void) => OwnSender,
 ): AssembledClient<OwnSender> {
   const { as, plaintext = [], idleTimeout = idleTimeoutDefault, requestTimeout = requestTimeoutDefault } = options;
-  const { client: basicClient, transport, tracked, lifecycle } = createClientParts(options, hooks);
+  const { client: basicClient, transport, tracked, lifecycle } = createClientParts(options, acquireLock, hooks);
   let leaveShutdown: (() => void) | undefined;
 
   // An agent holds on to each of its clients that has a participant, so an idle one must have none.

@@ -1,7 +1,6 @@
 /** The key-value part of the HTTP API, for the `kv`, `lock` and `exec` commands. */
 
 import { type Bytes, fromBase64, text } from "../../../core/base/bytes.ts";
-import type { Cancel } from "../../../core/base/types/cancel.ts";
 import type { ExactJson } from "../../../core/base/types/json.ts";
 import type { QueryParameters } from "../../../core/formats/go/url.ts";
 import type { HttpClientResponse } from "../../../core/ports/http.ts";
@@ -51,21 +50,6 @@ async function isDeniedBelow(api: Api, prefix: string): Promise<boolean> {
   const response = await api.send({ method: "GET", path: `/v1/kv/${prefix}any-key`, query: {} });
   if (![200, 403, 404].includes(response.status)) throw unexpectedResponseError(response);
   return response.status === 403;
-}
-
-export interface WatchPairsResult {
-  readonly pairs: readonly KvPair[];
-  /** The index for the next blocking read. It is text because it has 64 bits. */
-  readonly index: string;
-}
-
-/** Like {@link readPairs}, as a blocking query if `query` contains `index` and `wait`. */
-export async function watchPairs(api: Api, key: string, query: QueryParameters, cancel: Cancel): Promise<WatchPairsResult> {
-  const response = await api.send({ method: "GET", path: `/v1/kv/${key}`, query, cancel });
-  const index = response.headers["x-consul-index"] ?? "0";
-  if (response.status === 404) return { pairs: [], index };
-  if (response.status !== 200) throw unexpectedResponseError(response);
-  return { pairs: recordListOf(parseJsonBody(response)).map(pairOf), index };
 }
 
 /**

@@ -9,6 +9,7 @@ import type { Cancel } from "../../../core/base/types/cancel.ts";
 import type { ExactJson } from "../../../core/base/types/json.ts";
 import { isUncleanPath } from "../../../core/formats/go/url.ts";
 import { pause } from "../../../core/ports/clock.ts";
+import { type Lease, startLease } from "../../../core/protocols/lock/lease.ts";
 import { CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
 import { joinKeyPath } from "../../shared/key-path.ts";
 import { type Api, openApi } from "../api/api.ts";
@@ -19,7 +20,7 @@ import { clientAndServerFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, printError, printLine, withoutLeadingSlash } from "../command.ts";
 import { checkFilters, filterFlags, fireEvent } from "../event-filters.ts";
 import { switchFlag } from "../flags.ts";
-import { createLockSession, type LockSession } from "../lock/session.ts";
+import { createLockAgent } from "../lock/agent.ts";
 
 const flags = {
   ...filterFlags,
@@ -68,7 +69,7 @@ async function run(call: ExecCall): Promise<number> {
   const stop = new CancelSource();
   const over = new CancelSource();
   for (const signal of ["SIGINT", "SIGTERM"] as const) context.host.onSignal(signal, () => stop.abort(), over);
-  let session: LockSession | undefined;
+  let session: Lease | undefined;
   try {
     session = await orFail("Failed to create session", createSession(call, api, self));
     log(call, `Created remote execution session: ${session.id}`);
@@ -110,13 +111,13 @@ async function jobOf({ context, flags, args }: ExecCall): Promise<string> {
  * A session must belong to a node of its datacenter. In another datacenter, any server there serves
  * as that node.
  */
-async function createSession(call: ExecCall, api: Api, self: ExactJson): Promise<LockSession> {
+async function createSession(call: ExecCall, api: Api, self: ExactJson): Promise<Lease> {
   const { context, flags } = call;
   const config = fieldsOf(fieldsOf(self)["Config"]);
   const here = String(config["Datacenter"] ?? "");
   const agent = String(config["NodeName"] ?? "");
   const own = flags.datacenter === "" || flags.datacenter === here;
-  if (own) return createLockSession(api, context.clock, { name: "Remote Exec", behavior: "delete" });
+  if (own) return startLease(createLockAgent(api, context.clock), { name: "Remote Exec", behavior: "delete" });
   log(call, "Remote exec in foreign datacenter, using Session TTL");
   const missing = "Failed to find Consul server in remote datacenter";
   const servers = await api.getJson("/v1/health/service/consul", { passing: "1" }).catch((error: unknown) => {
@@ -127,17 +128,10 @@ async function createSession(call: ExecCall, api: Api, self: ExactJson): Promise
   if (typeof found !== "string") throw new Error(missing);
   log(call, `Binding session to remote node ${found}@${flags.datacenter}`);
   const name = `Remote Exec via ${agent}@${here}`;
-  return createLockSession(api, context.clock, { name, node: found, behavior: "delete" });
+  return startLease(createLockAgent(api, context.clock), { name, node: found, behavior: "delete" });
 }
 
-async function carryOut(
-  call: ExecCall,
-  api: Api,
-  folder: string,
-  session: LockSession,
-  job: string,
-  stop: Cancel,
-): Promise<number> {
+async function carryOut(call: ExecCall, api: Api, folder: string, session: Lease, job: string, stop: Cancel): Promise<number> {
   const { context, flags } = call;
   const written = await orFail(
     "Failed to create job file",

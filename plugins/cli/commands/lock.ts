@@ -3,26 +3,19 @@
  * program if it loses the lock.
  */
 
-import { unlessCancelled } from "../../../core/base/errors/cancellation.ts";
-import type { Cancel } from "../../../core/base/types/cancel.ts";
-import type { Millis } from "../../../core/base/types/ids.ts";
 import { isUncleanPath } from "../../../core/formats/go/url.ts";
-import type { ProcessRunner } from "../../../core/ports/process-runner.ts";
-import { abortWith, CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
-import { sessionTtlDefault } from "../../../core/scheduling/time/lease.ts";
+import { sessionTtlDefault } from "../../../core/protocols/lock/lease.ts";
+import { acquireLock, retry } from "../../../core/protocols/lock/lock.ts";
+import { keyBelow } from "../../../core/protocols/lock/lockable.ts";
+import { CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
 import { withTimeout } from "../../../core/scheduling/time/with-timeout.ts";
-import { joinKeyPath } from "../../shared/key-path.ts";
 import { openApi } from "../api/api.ts";
 import { childArgv, exitErrorOf } from "../child.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, printError, printLine, withoutLeadingSlash } from "../command.ts";
 import { switchFlag, textFlag } from "../flags.ts";
-import { acquire, type Lockable, release, retryRateLimited } from "../lock/acquisition.ts";
-import { runWithLock } from "../lock/holding.ts";
-import { Lock } from "../lock/lock.ts";
-import { PreviousHolders } from "../lock/predecessors.ts";
-import { Semaphore } from "../lock/semaphore.ts";
-import { cleanupTimeout, createLockSession, isRateLimited, type LockSession } from "../lock/session.ts";
+import { createLockAgent, isRateLimited, isTimeout } from "../lock/agent.ts";
+import { type Holding, runWithLock } from "../lock/holding.ts";
 
 const flags = {
   "child-exit-code": {
@@ -89,83 +82,55 @@ async function run(call: LockCall): Promise<number> {
   const api = await openApi({ ...call, flags: { ...flags, stale: false } });
   const deadline = clock.monotonic() + (flags.timeout || flags.try || Infinity);
   const stop = new CancelSource();
+  const agent = createLockAgent(api, clock);
   const queryAgent = () => withTimeout(clock, sessionTtlDefault, api.getJson("/v1/agent/self"));
-  await orFail("Error querying Consul agent", retryRateLimited(queryAgent, clock, deadline, stop));
+  await orFail("Error querying Consul agent", retry(agent, queryAgent, { stop, deadline }));
 
   const over = new CancelSource();
   // SIGHUP has no handler, because that would undo `nohup`. The watchdog stops the child.
   for (const signal of ["SIGINT", "SIGTERM"] as const) context.host.onSignal(signal, () => stop.abort(), over);
-  const name = flags.name || `Consul lock for '${words.join(" ")}' at '${prefix}'`;
-  const key = joinKeyPath(prefix, ".lock");
-  const predecessors = new PreviousHolders(api, clock);
-  let session: LockSession | undefined;
+  const subject =
+    flags.n === 1 ? `lock at path: ${keyBelow(prefix, ".lock")}` : `semaphore (limit ${flags.n}) at prefix: ${prefix}`;
+  const acquiring = acquireLock(agent, {
+    prefix,
+    limit: flags.n,
+    sessionName: flags.name || `Consul lock for '${words.join(" ")}' at '${prefix}'`,
+    stop,
+    deadline,
+    conflict: ({ message }) => new Error(message),
+    mayRetry: isTimeout,
+    onSession() {
+      log(call, `Setting up ${subject}`);
+      log(call, "Attempting lock acquisition");
+    },
+  });
+
   try {
-    // A contender whose lease ends goes on waiting with a new one.
-    do {
-      const created = retryRateLimited(() => createLockSession(api, clock, { name }), clock, deadline, stop);
-      session = await orFail("Lock acquisition failed: failed to create session", created);
-      if (session === undefined) break;
-      log(
-        call,
-        flags.n === 1 ? `Setting up lock at path: ${key}` : `Setting up semaphore (limit ${flags.n}) at prefix: ${prefix}`,
-      );
-      const contender = { api, session, predecessors };
-      const lockable = flags.n === 1 ? new Lock(contender, key) : new Semaphore(contender, prefix, flags.n);
-      const acquisition = { processes, session, lockable, stop };
-      const fence = await orFail("Lock acquisition failed", compete(call, acquisition, deadline));
-      if (fence !== undefined) return await hold(call, acquisition, words as [string, ...string[]], fence);
-      await withdraw(call, acquisition);
-    } while (!stop.aborted && clock.monotonic() < deadline);
-    throw new CommandError("Shutdown triggered or timeout during lock acquisition");
+    const held = await orFail("Lock acquisition failed", acquiring);
+    if (held === undefined) throw new CommandError("Shutdown triggered or timeout during lock acquisition");
+    return await hold(call, { processes, held, stop }, words as [string, ...string[]]).finally(held.lease.destroy);
   } finally {
     over.abort();
-    await session?.destroy();
   }
 }
 
-interface Acquisition {
-  readonly processes: ProcessRunner;
-  readonly session: LockSession;
-  readonly lockable: Lockable;
-  readonly stop: Cancel;
-}
-
-/** Resolves with the fence. Undefined after the deadline, an interrupt, or the end of the lease. */
-async function compete(call: LockCall, { session, lockable, stop }: Acquisition, deadline: Millis): Promise<bigint | undefined> {
-  log(call, "Attempting lock acquisition");
-  const waiting = new CancelSource();
-  const links = [stop, session.ended].map((cancel) => abortWith(cancel, waiting));
-  try {
-    const acquired = acquire(lockable, call.context.clock, deadline, waiting);
-    const fence = await unlessCancelled(acquired, waiting).finally(session.verify);
-    return waiting.aborted ? undefined : fence;
-  } catch (error) {
-    if (waiting.aborted) return undefined;
-    throw error;
-  } finally {
-    for (const unlink of links) unlink();
-  }
-}
+type Acquisition = Pick<Holding, "processes" | "held" | "stop">;
 
 /** Runs the child, releases the lock, and returns the exit code. */
-async function hold(
-  call: LockCall,
-  acquisition: Acquisition,
-  words: readonly [string, ...string[]],
-  fence: bigint,
-): Promise<number> {
+async function hold(call: LockCall, acquisition: Acquisition, words: readonly [string, ...string[]]): Promise<number> {
+  const { held } = acquisition;
   const { context, flags } = call;
   const { clock } = context;
   const { end, lost, isInterrupted } = await runWithLock(
     { ...acquisition, clock, monitorRetries: flags["monitor-retry"], log: (line) => log(call, line) },
     {
       argv: childArgv(flags.shell, words),
-      env: { CONSUL_LOCK_HELD: "true", CONSUL_LOCK_FENCE: String(fence) },
+      env: { CONSUL_LOCK_HELD: "true", CONSUL_LOCK_FENCE: String(held.fence) },
       stdin: flags["pass-stdin"] ? "inherit" : "none",
     },
   );
   if (lost !== undefined) {
-    await withdraw(call, acquisition);
+    await held.withdraw();
     throw new CommandError(`Lock lost, so the child and its process group were stopped and may not have finished: ${lost}`);
   }
   const error = exitErrorOf(end);
@@ -173,8 +138,7 @@ async function hold(
   if (isInterrupted)
     printError(context, "Interrupted, so the child and its process group were stopped and may not have finished");
   else if (end.kind === "signalled") printError(context, "A signal ended the child, so its process group was stopped, too");
-  await orFail("Lock release failed", release(acquisition.lockable, clock, acquisition.session));
-  await acquisition.session.destroy();
+  await orFail("Lock release failed", held.release());
   await orFail("Lock cleanup failed", cleanUp(call, acquisition));
 
   // A service manager expects 0 from a program that it has stopped.
@@ -183,20 +147,14 @@ async function hold(
 }
 
 /** A 429 is no failure, because the key that remains is free. */
-async function cleanUp(call: LockCall, { lockable }: Acquisition): Promise<void> {
+async function cleanUp(call: LockCall, { held }: Acquisition): Promise<void> {
   try {
-    const cleaned = await withTimeout(call.context.clock, sessionTtlDefault, lockable.cleanUp());
+    const cleaned = await held.cleanUp();
     log(call, cleaned === "removed" ? "Cleanup succeeded" : "Cleanup aborted, lock in use");
   } catch (error) {
     if (!isRateLimited(error)) throw error;
     log(call, "Cleanup skipped because of a rate limit");
   }
-}
-
-/** Spares others the wait for whatever the session may still hold, if the agent answers. */
-async function withdraw({ context }: LockCall, { lockable, session }: Acquisition): Promise<void> {
-  await withTimeout(context.clock, cleanupTimeout, lockable.release()).catch(() => {});
-  await session.destroy();
 }
 
 function log({ context, flags }: LockCall, line: string): void {

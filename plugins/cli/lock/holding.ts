@@ -3,24 +3,23 @@
  * before another can hold the lock.
  */
 
+import { messageOf } from "../../../core/base/errors/errors.ts";
 import type { Cancel } from "../../../core/base/types/cancel.ts";
 import type { Millis } from "../../../core/base/types/ids.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { ProcessExit, ProcessGroupCommand, ProcessRunner, RunningProcessGroup } from "../../../core/ports/process-runner.ts";
+import type { HeldLock } from "../../../core/protocols/lock/lock.ts";
 import { abortWith, CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
-import { type Lockable, monitor } from "./acquisition.ts";
-import type { LockSession } from "./session.ts";
 
 /** The time between SIGTERM and SIGKILL, unless the lock is not exclusive for that long. */
 const killGrace: Millis = 5_000;
 /** SIGKILL comes this long before another can hold the lock, because timers can be late. */
 const killMargin: Millis = 1_000;
 
-export interface HeldLock {
+export interface Holding {
   readonly clock: Clock;
   readonly processes: ProcessRunner;
-  readonly session: LockSession;
-  readonly lockable: Lockable;
+  readonly held: HeldLock;
   readonly monitorRetries: number;
   readonly stop: Cancel;
   log(line: string): void;
@@ -36,22 +35,23 @@ export interface Outcome {
 
 /** Resolves when the child has exited by itself, or else when its whole group has ended. */
 export async function runWithLock(
-  { clock, processes, session, lockable, monitorRetries, stop, log }: HeldLock,
+  { clock, processes, held, monitorRetries, stop, log }: Holding,
   command: Omit<ProcessGroupCommand, "grace">,
 ): Promise<Outcome> {
+  const { lease } = held;
   log("Starting handler");
   const child = startGroup(processes, { ...command, grace: killGrace });
-  const timeLeft = (): Millis => session.exclusiveFor() - killMargin;
+  const timeLeft = (): Millis => lease.exclusiveFor() - killMargin;
   child.allow(timeLeft());
-  session.onRenewed(() => child.allow(timeLeft()));
+  lease.onRenewed(() => child.allow(timeLeft()));
 
   const lost = new CancelSource();
   const monitoring = new CancelSource();
   const onLost = (why: unknown): void => lost.abort(why);
-  abortWith(session.ended, { abort: () => onLost(session.ended.reason) });
+  abortWith(lease.ended, { abort: () => onLost(lease.ended.reason) });
   // Another process holds the lock already, so the child gets no grace period.
   const onReplaced = (): void => child.signal("SIGKILL");
-  void monitor(lockable, { clock, retriesMax: monitorRetries, onLost, onReplaced }, monitoring);
+  void held.monitor({ retriesMax: monitorRetries, onLost, onReplaced }, monitoring);
 
   const ownEnd = await waitForOwnEnd(child, [lost, stop]);
   const isInterrupted = ownEnd === undefined && !lost.aborted;
@@ -61,7 +61,7 @@ export async function runWithLock(
   }
 
   // The lease may have run out while this process was suspended.
-  session.verify();
+  lease.verify();
   // A shell that a signal has ended leaves its current step running, which still needs the lock.
   const hasExitedWithLock = ownEnd?.kind === "exited" && !lost.aborted;
   if (hasExitedWithLock) {
@@ -72,11 +72,11 @@ export async function runWithLock(
   }
 
   monitoring.abort();
-  session.verify();
+  lease.verify();
   if (!lost.aborted && child.hasLostWatchdog()) onLost("its watchdog process has ended");
   log(ownEnd === undefined ? "Child terminated" : "Child terminated, releasing lock");
   const end = await child.ended;
-  return { end, lost: lost.aborted ? String(lost.reason) : undefined, isInterrupted };
+  return { end, lost: lost.aborted ? messageOf(lost.reason) : undefined, isInterrupted };
 }
 
 /** Resolves when the child ends by itself, or with undefined if one of `cancels` aborts first. */
@@ -89,7 +89,7 @@ function waitForOwnEnd(child: RunningProcessGroup, cancels: readonly Cancel[]): 
 
 async function stopGroup(
   child: RunningProcessGroup,
-  { clock, log }: Pick<HeldLock, "clock" | "log">,
+  { clock, log }: Pick<Holding, "clock" | "log">,
   grace: Millis,
 ): Promise<void> {
   child.signal("SIGTERM");

@@ -36,6 +36,11 @@ export class FakeAgent {
     for (const wake of this.blocked) wake();
   }
 
+  /** Sets both keys of the lock "k". */
+  setLockHolder(Session: string | undefined): void {
+    for (const Key of ["k", "k/.lock"]) this.set(`kv/${Key}`, [{ Key, Session, ModifyIndex: 7, Flags: "3304740253564472344" }]);
+  }
+
   /** Lists instances with the addresses "h1", "h2" and so on, unless their fields say otherwise. */
   list(Service: string, instances: readonly Record<string, unknown>[], kind = "service"): void {
     const rows = instances.map(({ Checks = null, ...fields }, at) => ({
@@ -66,20 +71,20 @@ export class FakeAgent {
     this.requests.push(request);
     const intercepted = await this.intercept(request);
     if (intercepted instanceof Response) return intercepted;
-    if (Number(searchParams.get("index")) >= this.#index) await this.#block(init.signal!);
+    if (Number(searchParams.get("index")) >= this.#index) await this.#block(init.signal!, searchParams.get("wait"));
     const body = init.method === "GET" ? (this.#bodies.get(path) ?? defaultBodyOf(path)) : true;
     const headers = { "X-Consul-Index": `${this.#index}` };
     return new Response(JSON.stringify(body), { status: body === undefined ? 404 : 200, headers });
   }
 
-  #block(signal: AbortSignal): Promise<void> {
+  #block(signal: AbortSignal, wait: string | null): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
         clearTimeout(timer);
         this.blocked.delete(wake);
         resolve();
       };
-      const timer = setTimeout(wake, 30_000);
+      const timer = setTimeout(wake, Number.parseInt(wait ?? "30000ms", 10));
       this.blocked.add(wake);
       if (signal.aborted) wake();
       signal.addEventListener("abort", wake);

@@ -259,11 +259,12 @@ describe("consul lock with a semaphore that others change", () => {
     assert.equal(text(pair()?.value ?? utf8("")), slots(id, session().id));
   });
 
-  it("consul lock -n=2 runs no child if its own key vanishes during the acquisition", async () => {
-    const { on, kv, host } = await start(2);
-    on(/consistent/, () => kv({ op: "deleteTree", prefix: "a" }));
-    await quiet();
-    assert.match(host.written.stderr, /failed to make contender entry: its key/);
+  it("consul lock -n=2 runs its child only after a new acquisition if its keys vanish during the first", async () => {
+    const { agent, on, kv, children, pair, session } = await start(2);
+    on(/consistent/, () => kv({ op: "deleteTree", prefix: "a" }), 2);
+    await passSeconds(agent, 2);
+    assert.equal(only(children).command.env["CONSUL_LOCK_FENCE"], String(pair(`a/${session().id}`)?.modifyIndex));
+    assert.deepEqual([text(pair()?.value ?? utf8("")), only(children).signals], [slots(session().id), []]);
   });
 
   for (const loss of ["its own key", "its slot", "the flags"])

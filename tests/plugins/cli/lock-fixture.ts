@@ -33,7 +33,7 @@ class SignalledHost extends FakeHost {
   }
 }
 
-interface Network {
+export interface Network {
   drops?: RegExp;
   /** Runs before each request, such as "GET /v1/kv/a". A number is answered as the status. */
   before?: (request: string) => unknown;
@@ -41,7 +41,7 @@ interface Network {
   hanging: number;
 }
 
-function httpClientOf({ app }: AgentUnderTest, requests: string[], network: Network): HttpClient {
+export function httpClientOf({ app }: AgentUnderTest, requests: string[], network: Network): HttpClient {
   return {
     async request({ method, url, headers, body, cancel }) {
       requests.push(`${method} ${url}`);

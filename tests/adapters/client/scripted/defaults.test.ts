@@ -42,7 +42,7 @@ itInVirtualTime("a lock has its key and its session in one datacenter, and never
   const { agent, consul } = createSite(1, defaults);
   agent.intercept = ({ line }) => {
     if (line.includes("session/create")) return Response.json({ ID: "s" });
-    if (line.includes("acquire=")) agent.set("kv/k", [{ Key: "k", Session: "s", ModifyIndex: 7 }]);
+    if (line.includes("txn")) agent.setLockHolder("s");
   };
 
   for (const [options, datacenter] of [

@@ -279,8 +279,9 @@ it("instanceof ConsulError holds for the errors of another copy of the client, a
 /** The client gets the session "mine". */
 function startLocking(Session: string | undefined, options?: BasicClientOptions) {
   const { agent, consul } = start(options);
-  const grant = (Session?: string) => agent.set("kv/k", [{ Session, ModifyIndex: 7, Value: Session && btoa("holder") }]);
+  const grant = (Session?: string) => agent.setLockHolder(Session);
   agent.intercept = ({ line }) => line.endsWith("create") && Response.json({ ID: "mine" });
+  agent.set("session/info/theirs", []);
   grant(Session);
   return { agent, consul, grant };
 }
@@ -289,7 +290,9 @@ const untilAborted = (signal: AbortSignal) => new Promise((_, reject) => (signal
 itInVirtualTime(
   "client.lock confirms and watches its key with consistent reads, and frees the key before the session",
   async () => {
-    const { agent, consul } = startLocking("mine", { address: ["a", "b"] });
+    const { agent, consul, grant } = startLocking(undefined, { address: ["a", "b"] });
+    const { intercept } = agent;
+    agent.intercept = (request) => (`${request.init.body}`.includes('"Verb":"lock"') ? grant("mine") : intercept(request));
     const { signal } = new AbortController();
     await consul.lock("k", () => sleep(2500), { ttl: "10s", signal });
     assert.deepEqual(JSON.parse(`${agent.requests[1]!.init.body}`), {
@@ -302,11 +305,16 @@ itInVirtualTime(
     assert.deepEqual(agent.takeLines(), [
       "GET kv/k",
       "PUT session/create",
-      "PUT kv/k?acquire=mine&flags=3304740253564472344",
+      "GET kv/k",
+      "GET kv/k/.lock",
+      "PUT txn",
       "GET kv/k?consistent=",
+      "GET kv/k/.lock?consistent=",
       "GET kv/k?consistent=",
-      "GET kv/k?consistent=&index=2&wait=30000ms",
+      "GET kv/k/.lock?consistent=",
+      "GET kv/k?consistent=&index=6&wait=600000ms",
       "PUT session/renew/mine",
+      "PUT txn",
       "PUT kv/k?release=mine&flags=3304740253564472344",
       "PUT session/destroy/mine",
     ]);
@@ -325,31 +333,36 @@ itInVirtualTime(
 
 itInVirtualTime("client.lock watches a holder, polls during a lock-delay, and gives up after its wait", async () => {
   const { agent, consul, grant } = startLocking("theirs");
+  const { intercept } = agent;
+  const delayed = () => Response.json({ Errors: [{ OpIndex: 0, What: "lock delay" }] }, { status: 409 });
+  agent.intercept = (request) => (request.line.includes("txn") ? delayed() : intercept(request));
   void sleep(700).then(() => grant());
   await assert.rejects(
     consul.lock("k", () => {}, { wait: "2s" }),
     { code: "contended" },
   );
-  assert.deepEqual([agent.take(/acquire/).map(({ at }) => at), now(), pendingTimers()], [[0, 700, 1200, 1700], 2000, 0]);
+  const attempts = agent.take(/txn/).filter(({ init }) => `${init.body}`.includes('"Verb":"lock"'));
+  assert.deepEqual([attempts.map(({ at }) => at), now(), pendingTimers()], [[700, 1200, 1700], 2000, 0]);
   void sleep(100).then(() => grant("mine"));
   assert.deepEqual(await consul.lock("k", ({ signal }) => sleep(3000).then(() => signal.aborted), { wait: "2s" }), false);
 });
 
 itInVirtualTime("client.lock reports failed renewals and releases, and rejects if its acquisition is refused", async () => {
-  const { agent, consul } = startLocking("mine");
+  const { agent, consul, grant } = startLocking("mine");
   const { intercept } = agent;
   agent.intercept = (request) => (/renew|release/.test(request.line) ? status(500) : intercept(request));
   await consul.lock("k", () => sleep(4000));
   assert.match(agent.errors.join(), /renew.*kv\/k/);
-  agent.intercept = (request) => (/acquire/.test(request.line) ? status(403) : intercept(request));
+  grant();
+  agent.intercept = (request) => (/txn|acquire/.test(request.line) ? status(403) : intercept(request));
   await assert.rejects(
     consul.lock("k", () => {}),
     { status: 403 },
   );
-  for (const step of ["GET kv/k", "create", "acquire", "consistent"]) {
+  for (const step of ["GET kv/k", "create", "txn", "consistent"]) {
     const stop = new AbortController();
     agent.intercept = (request) =>
-      request.line.includes(step)
+      request.line.includes(step) && !stop.signal.aborted
         ? sleep(1)
             .then(() => stop.abort("stop"))
             .then(silence)

@@ -4,28 +4,30 @@
  * that it has seen, and waits for the end of their sessions, at most as long as a lock-delay.
  */
 
-import type { Millis } from "../../../core/base/types/ids.ts";
-import type { QueryParameters } from "../../../core/formats/go/url.ts";
-import type { Clock } from "../../../core/ports/clock.ts";
-import { lockRetryInterval, sessionTtlDefault } from "../../../core/scheduling/time/lease.ts";
-import { type Api, parseJsonBody } from "../api/api.ts";
-import { recordListOf } from "../api/fields.ts";
+import type { Cancel } from "../../base/types/cancel.ts";
+import type { Millis } from "../../base/types/ids.ts";
+import { type LockAgent, lockRetryInterval } from "./agent.ts";
+import { sessionTtlDefault } from "./lease.ts";
+
+interface SessionInfo {
+  readonly TTL?: string;
+  readonly NodeChecks?: readonly string[] | null;
+  readonly Checks?: readonly string[] | null;
+}
 
 export class PreviousHolders {
-  readonly #api: Api;
-  readonly #clock: Clock;
+  readonly #agent: LockAgent;
   #holders: readonly string[] = [];
   /** The time until which each former holder may still be at work. */
   readonly #former = new Map<string, Millis>();
 
-  constructor(api: Api, clock: Clock) {
-    this.#api = api;
-    this.#clock = clock;
+  constructor(agent: LockAgent) {
+    this.#agent = agent;
   }
 
   /** Notes the present holders, and former ones that the keys still name. */
   see(holders: readonly string[], former: readonly string[] = []): void {
-    const now = this.#clock.monotonic();
+    const now = this.#agent.clock.monotonic();
     for (const id of [...this.#holders, ...former]) {
       if (!this.#former.has(id)) this.#former.set(id, now + sessionTtlDefault);
     }
@@ -38,23 +40,24 @@ export class PreviousHolders {
   }
 
   /** The sessions of former holders that may still be at work. */
-  async stopping(): Promise<readonly string[]> {
+  async stopping(cancel: Cancel): Promise<readonly string[]> {
     const found: string[] = [];
     for (const [id, until] of this.#former) {
-      if (until > this.#clock.monotonic() && (await this.#isLease(id))) found.push(id);
+      if (until > this.#agent.clock.monotonic() && (await this.#isLease(id, cancel))) found.push(id);
       else this.#former.set(id, -Infinity);
     }
     return found;
   }
 
-  async #isLease(id: string, blocking?: QueryParameters): Promise<boolean> {
-    const response = await this.#api.request({ method: "GET", path: `/v1/session/info/${id}`, query: { ...blocking } });
-    const [session] = recordListOf(parseJsonBody(response));
+  async #isLease(id: string, cancel: Cancel, query?: Record<string, string>): Promise<boolean> {
+    const { body, index } = await this.#agent.send({ method: "GET", route: "/v1/session/", name: `info/${id}`, query, cancel });
+    const session: SessionInfo | undefined = Array.isArray(body) ? body[0] : undefined;
     // Sessions of Consul's clients have a check, and often live on after an orderly release.
-    const checks = session?.["NodeChecks"] ?? session?.["Checks"];
-    if (!session?.["TTL"] || (Array.isArray(checks) && checks.length > 0)) return false;
-    if (blocking !== undefined) return true;
+    const checks = session?.NodeChecks ?? session?.Checks ?? [];
+    if (!session?.TTL || checks.length > 0) return false;
+    if (query !== undefined) return true;
+
     // After an orderly release, the session is about to end.
-    return this.#isLease(id, { index: response.headers["x-consul-index"] ?? "0", wait: `${lockRetryInterval}ms` });
+    return this.#isLease(id, cancel, { index, wait: `${lockRetryInterval}ms` });
   }
 }

@@ -1,0 +1,279 @@
+/** What `consul lock` and the JavaScript client's `lock` both guarantee, alone and together. */
+import { text, utf8 } from "../../../core/base/bytes.ts";
+import type { KvOp } from "../../../core/state/catalog/model/commands.ts";
+import { keysOf, passSeconds, quiet } from "../../plugins/cli/lock-fixture.ts";
+import type { AgentUnderTest } from "../../plugins/http/agent-under-test.ts";
+import { assert, describe, itWithCleanup } from "../../support/harness.ts";
+import { sessionFields } from "../../support/registration.ts";
+import { type Contender, client, command, createAgent, type LockUser } from "./lock-users.ts";
+
+const lockFlags = 0x2ddccbc058a50c18n;
+const users: Record<string, LockUser> = { "consul lock": command, "client.lock": client };
+const kinds = { lock: 1, semaphore: 2 };
+
+const applyKv = (agent: AgentUnderTest, op: KvOp) => agent.apply({ kind: "kv", op, now: 0 });
+const pairOf = (agent: AgentUnderTest, key: string) => agent.catalog.evaluate<"kvGet">({ kind: "kvGet", key }).result;
+const sessionsOf = (agent: AgentUnderTest) => agent.catalog.evaluate<"sessions">({ kind: "sessions" }).result;
+const deleteKeys = (agent: AgentUnderTest) => applyKv(agent, { op: "deleteTree", prefix: "a" });
+const statesOf = (...contenders: readonly Contender[]) => contenders.map((each) => each.state()).join();
+
+function it(name: string, body: (agent: AgentUnderTest) => Promise<void>): void {
+  itWithCleanup(name, async (test) => body(await createAgent(test)));
+}
+
+async function start(user: LockUser, agent: AgentUnderTest, limit: number, name = "a"): Promise<Contender> {
+  const contender = user(agent, name, limit);
+  await quiet();
+  return contender;
+}
+
+/** Takes the lock or all slots. Resolves with the first holder, and the ID of its session. */
+async function occupy(user: LockUser, agent: AgentUnderTest, limit: number) {
+  const holder = await start(user, agent, limit);
+  const session = sessionsOf(agent)[0]?.id ?? assert.fail(holder.error());
+  for (let slot = 1; slot < limit; slot++) await start(user, agent, limit);
+  assert.equal(holder.state(), "working");
+  return { holder, session };
+}
+
+for (const [kind, limit] of Object.entries(kinds)) {
+  for (const [holderName, holding] of Object.entries(users))
+    for (const [waiterName, waiting] of Object.entries(users))
+      describe(`a ${kind} that ${holderName} holds, and ${waiterName} waits for`, () => {
+        const subject = `${waiterName} gets a ${kind} of ${holderName}`;
+
+        it(`${subject} only after its release, with a higher fencing token`, async (agent) => {
+          const { holder } = await occupy(holding, agent, limit);
+          const waiter = await start(waiting, agent, limit);
+          await passSeconds(agent, 20);
+          assert.equal(statesOf(holder, waiter), "working,waiting");
+
+          await holder.finish();
+          await passSeconds(agent, 1);
+          assert.equal(statesOf(holder, waiter), "succeeded,working");
+          assert.ok(waiter.fence() > holder.fence());
+        });
+
+        it(`${subject} whose session was destroyed only after the lock-delay`, async (agent) => {
+          const { holder, session } = await occupy(holding, agent, limit);
+          agent.apply({ kind: "sessionDestroy", id: session, now: 0 });
+          const waiter = await start(waiting, agent, limit);
+          await passSeconds(agent, 3);
+          assert.equal(statesOf(holder, waiter), "stopping,waiting");
+
+          agent.apply({ kind: "lockDelaysEnd", delays: agent.catalog.lockDelays.all() });
+          await passSeconds(agent, 1);
+          assert.equal(waiter.state(), "working");
+        });
+
+        it(`${subject} whose keys were deleted only after the holder's work has stopped`, async (agent) => {
+          const { holder } = await occupy(holding, agent, limit);
+          const waiter = await start(waiting, agent, limit);
+          await passSeconds(agent, 1);
+          deleteKeys(agent);
+          await passSeconds(agent, 3);
+          assert.equal(statesOf(holder, waiter), "stopping,waiting");
+
+          await holder.finish();
+          await passSeconds(agent, 2);
+          assert.equal(statesOf(holder, waiter), "failed,working");
+          assert.ok(waiter.fence() > holder.fence());
+        });
+      });
+
+  for (const [name, user] of Object.entries(users))
+    describe(`${name} with a ${kind}`, () => {
+      it(`${name} leaves no session, timer or key below the name after it has released a ${kind}`, async (agent) => {
+        const holder = user(agent, "a", limit);
+        // The agent would keep a timer of its own for blocking queries.
+        holder.network.drops = /index=/;
+        await passSeconds(agent, 5);
+        await holder.finish();
+        const keysBelow = (await keysOf(agent)).filter((key) => key !== "a");
+        assert.deepEqual([holder.state(), sessionsOf(agent), keysBelow, agent.clock.pending], ["succeeded", [], [], 0]);
+      });
+
+      it(`${name} stops its work 12 s after the last renewal of its ${kind}`, async (agent) => {
+        const holder = await start(user, agent, limit);
+        holder.network.drops = /renew/;
+        await passSeconds(agent, 11);
+        assert.equal(holder.state(), "working");
+        await passSeconds(agent, 1);
+        assert.equal(holder.state(), "stopping");
+      });
+
+      it(`${name} keeps a ${kind} if renewals hang until two seconds before its lease ends`, async (agent) => {
+        const holder = await start(user, agent, limit);
+        holder.network.drops = /renew/;
+        await passSeconds(agent, 10);
+        delete holder.network.drops;
+        await passSeconds(agent, 5);
+        assert.equal(holder.state(), "working");
+      });
+
+      it(`${name} sees within 9 s that its ${kind} was deleted, although its blocking queries hang`, async (agent) => {
+        const holder = user(agent, "a", limit);
+        holder.network.drops = /index=/;
+        await passSeconds(agent, 1);
+        deleteKeys(agent);
+        await passSeconds(agent, 9);
+        assert.equal(holder.state(), "stopping");
+      });
+
+      it(`${name} gets a released ${kind} within 9 s, although its blocking queries hang`, async (agent) => {
+        const { holder } = await occupy(user, agent, limit);
+        const waiter = user(agent, "a", limit);
+        waiter.network.drops = /index=/;
+        await passSeconds(agent, 1);
+        await holder.finish();
+        await passSeconds(agent, 9);
+        assert.equal(waiter.state(), "working");
+      });
+
+      it(`${name} keeps a ${kind} while new reads get 429, and sees at once that it was deleted`, async (agent) => {
+        const holder = await start(user, agent, limit);
+        await passSeconds(agent, 1);
+        holder.network.before = (request) => request.startsWith("GET") && 429;
+        await passSeconds(agent, 40);
+        assert.equal(holder.state(), "working");
+        deleteKeys(agent);
+        await quiet();
+        assert.equal(holder.state(), "stopping");
+      });
+
+      it(`${name} repeats the release of a ${kind} that has failed, so that no lock-delay begins`, async (agent) => {
+        const { holder } = await occupy(user, agent, limit);
+        holder.network.before = () => 500;
+        await holder.finish();
+        delete holder.network.before;
+        await passSeconds(agent, 1);
+        const next = await start(user, agent, limit);
+        assert.equal(statesOf(holder, next), "succeeded,working");
+      });
+
+      it(`${name} gets a ${kind} whichever of its requests gets a 429`, async (agent) => {
+        for (let rejected = 1; rejected <= 8; rejected++) {
+          const contender = user(agent, "a", limit);
+          let requests = 0;
+          contender.network.before = () => ++requests === rejected && 429;
+          await passSeconds(agent, 1);
+          assert.equal(contender.state(), "working", `request ${rejected}`);
+          delete contender.network.before;
+          await contender.finish();
+        }
+      });
+
+      it(`${name} goes on waiting for a ${kind} with a new session after its own was destroyed`, async (agent) => {
+        const { holder } = await occupy(user, agent, limit);
+        const waiter = await start(user, agent, limit);
+        const { id } = sessionsOf(agent).reduce((last, each) => (each.createIndex > last.createIndex ? each : last));
+        agent.apply({ kind: "sessionDestroy", id, now: 0 });
+        await passSeconds(agent, 4);
+        await holder.finish();
+        await passSeconds(agent, 1);
+        assert.equal(waiter.state(), "working");
+      });
+
+      it(`${name} refuses a ${kind} whose key holds data, and leaves the data`, async (agent) => {
+        applyKv(agent, { op: "set", key: "a/.lock", value: utf8("data"), flags: 0 });
+        const contender = await start(user, agent, limit);
+        assert.deepEqual([contender.state(), text(pairOf(agent, "a/.lock")!.value)], ["failed", "data"]);
+      });
+
+      it(`${name} refuses a ${kind} while others use the name with another limit`, async (agent) => {
+        await start(command, agent, 3);
+        const contender = await start(user, agent, limit);
+        assert.equal(contender.state(), "failed");
+      });
+    });
+}
+
+describe("the two keys of client.lock", () => {
+  /** Acquires a key as a program that knows only that key. Returns whether it got it. */
+  function acquireAlone(agent: AgentUnderTest, key: string): boolean {
+    const session = sessionFields(1, { node: "node-a" });
+    if (!sessionsOf(agent).some(({ id }) => id === session.id)) agent.apply({ kind: "sessionCreate", session, now: 0 });
+    applyKv(agent, { op: "acquire", key, session: session.id, value: utf8(""), flags: lockFlags });
+    return pairOf(agent, key)?.session === session.id;
+  }
+
+  for (const [key, other] of [
+    ["a", "a/.lock"],
+    ["a/.lock", "a"],
+  ] as const) {
+    it(`client.lock keeps out a program that locks only ${key}`, async (agent) => {
+      await start(client, agent, 1);
+      assert.equal(acquireAlone(agent, key), false);
+    });
+
+    it(`client.lock waits for a program that holds only ${key}, and meanwhile leaves it ${other}`, async (agent) => {
+      acquireAlone(agent, key);
+      const waiter = await start(client, agent, 1);
+      await passSeconds(agent, 5);
+      assert.deepEqual([waiter.state(), acquireAlone(agent, other)], ["waiting", true]);
+
+      for (const each of [key, other]) applyKv(agent, { op: "delete", key: each });
+      await passSeconds(agent, 1);
+      assert.equal(waiter.state(), "working");
+    });
+
+    it(`client.lock stops its work within 4 s after ${key} alone was deleted, and frees ${other}`, async (agent) => {
+      const holder = await start(client, agent, 1);
+      applyKv(agent, { op: "delete", key });
+      await passSeconds(agent, 4);
+      assert.equal(holder.state(), "stopping");
+      await holder.finish();
+      assert.deepEqual([acquireAlone(agent, other), agent.catalog.lockDelays.all()], [true, []]);
+    });
+  }
+
+  it("client.lock takes only the key of consul lock if its name ends in /.lock", async (agent) => {
+    await start(client, agent, 1, "a/.lock");
+    const waiter = await start(command, agent, 1);
+    assert.deepEqual([await keysOf(agent), waiter.state()], [["a/.lock"], "waiting"]);
+  });
+
+  it("client.lock does not delete the key of consul lock if another holds it by now", async (agent) => {
+    const holder = await start(client, agent, 1);
+    deleteKeys(agent);
+    const next = await start(command, agent, 1);
+    await holder.finish();
+    assert.equal(statesOf(holder, next), "failed,working");
+  });
+
+  it("client.lock keeps one request open while it holds a lock", async (agent) => {
+    const holder = client(agent, "a", 1);
+    holder.network.drops = /index=/;
+    await passSeconds(agent, 10);
+    assert.deepEqual([holder.state(), holder.network.hanging], ["working", 1]);
+  });
+});
+
+describe("the options and messages of client.lock", () => {
+  it("client.lock with a limit stores its value in the key of its session", async (agent) => {
+    client(agent, "a", 2, { value: "host-1" });
+    await quiet();
+    assert.equal(text(pairOf(agent, `a/${sessionsOf(agent)[0]?.id}`)!.value), "host-1");
+  });
+
+  it("client.lock with a limit and no wait rejects as contended, and leaves no key of its own", async (agent) => {
+    await occupy(command, agent, 2);
+    const keys = await keysOf(agent);
+    const contender = client(agent, "a", 2, { wait: 0 });
+    await passSeconds(agent, 1);
+    assert.deepEqual([contender.error(), await keysOf(agent)], ['contended: The lock "a" is taken', keys]);
+  });
+
+  for (const name of ["a", "a/.lock"])
+    it(`client.lock of ${name} without a limit names the option if the key is a semaphore's`, async (agent) => {
+      await start(command, agent, 2);
+      const contender = await start(client, agent, 1, name);
+      assert.match(contender.error(), /^bad-request: The key "a\/.lock" belongs to a semaphore\. .*limit/);
+    });
+
+  it("client.lock advises no second /.lock for a key that holds data", async (agent) => {
+    applyKv(agent, { op: "set", key: "a/.lock", value: utf8("data"), flags: 0 });
+    const contender = await start(client, agent, 1, "a/.lock");
+    assert.equal(contender.error(), 'bad-request: A lock would erase the value of "a/.lock". Lock another key');
+  });
+});
