@@ -319,3 +319,31 @@ specify("no process exits by itself", {
   accepts: { "a kill": [fault([0, 5], "kill-all")] },
   rejects: { "an exit": [fullDisks, ok(at(11), "exit", { code: 1, signal: null }, null)] },
 });
+
+const hold = (span: Span, limit: number, fence: number, requested = span[0]) =>
+  ok(span, "hold", { name: key, limit, user: "client.lock", fence, requested }, null);
+
+specify("no more holders work at once than a lock's limit", {
+  accepts: {
+    "holders in turn": [hold([1, 2], 1, 1), hold([2, 3], 1, 2)],
+    "two holders of two slots": [hold([1, 5], 2, 1), hold([2, 3], 2, 2), hold([3, 4], 2, 3)],
+    "a second holder after a restore": [hold([1, 5], 1, 1), restore(at(2)), hold([3, 4], 1, 2)],
+  },
+  rejects: {
+    "two holders of a lock": [hold([1, 3], 1, 1), hold([2, 4], 1, 2)],
+    "three holders of two slots": [hold([1, 5], 2, 1), hold([2, 5], 2, 2), hold([3, 4], 2, 3)],
+    "two holders that both came after a restore": [restore(at(1)), hold([2, 5], 1, 1), hold([3, 4], 1, 2)],
+  },
+});
+
+specify("each holder's fencing token is greater than those of earlier holders", {
+  accepts: {
+    "rising tokens": [hold([1, 2], 1, 1), hold([2, 3], 1, 2)],
+    "a holder of a slot that starts late": [hold([1, 2], 2, 2), hold([3, 4], 2, 1, 0)],
+  },
+  rejects: {
+    "a lower token of a lock": [hold([1, 2], 1, 2), hold([3, 4], 1, 1, 0)],
+    "a lower token of a semaphore": [hold([1, 2], 2, 2), hold([3, 4], 2, 1)],
+    "a token that two holders share": [hold([1, 3], 2, 1), hold([2, 4], 2, 1)],
+  },
+});

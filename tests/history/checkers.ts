@@ -13,6 +13,8 @@ export const checkers = {
   "keys are linearizable with default reads, too": (history) => registers(history, ["consistent", "default"]),
   "a lock has one holder at a time, and its LockIndex counts them": locks,
   "a lock stays free for the lock-delay of a destroyed session": lockDelays,
+  "no more holders work at once than a lock's limit": exclusion,
+  "each holder's fencing token is greater than those of earlier holders": fences,
   "an acknowledged registration is in the next read": visibility,
   "an agent keeps the registrations that it has acknowledged": durability,
   "the catalog agrees with the agents after a fault": (history) =>
@@ -152,6 +154,40 @@ function lockDelays(history: History): Result {
     }
   }
   return { checked, anomalies };
+}
+
+/** A restore replaces the keys under their holders, and starts no lock-delay. */
+function exclusion(history: History): Result {
+  const restores = select(history, "restore").filter(isPossible);
+  const anomalies: string[] = [];
+  let checked = 0;
+  for (const holds of groupBy(select(history, "hold"), ({ input }) => input.name).values()) {
+    for (const hold of holds) {
+      const working = holds.filter(({ invoke, complete }) => invoke <= hold.invoke && hold.invoke < complete);
+      const earliest = Math.min(...working.map(({ input }) => input.requested));
+      if (restores.some((restore) => restore.invoke < hold.invoke && settled(restore) > earliest)) continue;
+      checked++;
+      if (working.length > hold.input.limit) anomalies.push(working.map(show).join(" overlaps "));
+    }
+  }
+  return { checked, anomalies };
+}
+
+/** The holders of a semaphore can start in another order than they have got their slots. */
+function fences(history: History): Result {
+  const all = select(history, "hold");
+  const anomalies: string[] = [];
+  for (const holds of groupBy(all, ({ input }) => input.name).values()) {
+    for (const hold of holds) {
+      const { fence, limit, requested } = hold.input;
+      const since = limit === 1 ? hold.invoke : requested;
+      const isWrong = (other: typeof hold) =>
+        other.input.fence === fence || (other.complete <= since && other.input.fence > fence);
+      const wrong = holds.find((other) => other !== hold && isWrong(other));
+      if (wrong !== undefined) anomalies.push(`${show(hold)} follows ${show(wrong)}`);
+    }
+  }
+  return { checked: all.length, anomalies };
 }
 
 /** An agent that waits longer than this for its sync may give up, and answer all the same. */

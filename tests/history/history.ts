@@ -25,6 +25,9 @@ interface Functions {
   release: [{ readonly key: string; readonly session: string }, boolean];
   "read-lock": [{ readonly key: string }, Lock];
 
+  /** The work under a lock or a slot of a semaphore, from its start to its end. */
+  hold: [Hold, null];
+
   // Services of agents. No port is registered twice.
   register: [{ readonly id: string; readonly port: number }, null];
   deregister: [{ readonly id: string }, null];
@@ -76,7 +79,18 @@ export interface Lock {
   readonly lockIndex: number;
 }
 
-/** The lock-delay of every session. */
+export const lockUsers = ["consul lock", "client.lock"] as const;
+
+export interface Hold {
+  readonly name: string;
+  readonly limit: number;
+  readonly user: (typeof lockUsers)[number];
+  readonly fence: number;
+  /** When the holder began to wait. */
+  readonly requested: Millis;
+}
+
+/** The lock-delay of every session that the test creates itself. */
 export const lockDelay: Millis = 1000;
 
 /** These last a few seconds, and the cluster recovers as quickly. */

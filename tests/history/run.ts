@@ -8,6 +8,7 @@ import type { Release } from "../support/old-release.ts";
 import { Client } from "./client.ts";
 import { Cluster, type Node, type Program } from "./cluster.ts";
 import { type History, Recorder } from "./history.ts";
+import { Holders, limits } from "./holders.ts";
 import { Nemesis } from "./nemesis.ts";
 import type { Step } from "./schedule.ts";
 import { Watches } from "./watches.ts";
@@ -70,6 +71,7 @@ async function generate(cluster: Cluster, recorder: Recorder, options: RunOption
   const watches = new Watches(over.signal);
   const registers = new Registers();
   const locks = new Locks();
+  const holders = new Holders(over.signal);
   const registrations = new Registrations();
   let processes = 0;
   const clientAt = (node: Node) => new Client(recorder, processes++, node);
@@ -88,6 +90,7 @@ async function generate(cluster: Cluster, recorder: Recorder, options: RunOption
     return [
       ...twice,
       locks.contender(clientAt(node), fork()),
+      ...limits.map((limit) => holders.contender(clientAt(node), fork(), limit)),
       lookups.resolver(clientAt(node)),
       lookups.staleReader(clientAt(node)),
       watches.changer(clientAt(node)),

@@ -4,7 +4,7 @@
  *
  *   workloads.ts ─► client.ts ─► cluster.ts ◄─ impairments.ts ◄─ nemesis.ts
  *   watches.ts          └──────► history.ts ◄──────────┴─────────────┘
- *                                    └─► checkers.ts, liveness.ts
+ *   holders.ts                       └─► checkers.ts, liveness.ts
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -22,11 +22,13 @@ import {
   fillsDisk,
   groupBy,
   type History,
+  lockUsers,
   longFaults,
   type Result,
   select,
   shortFaults,
 } from "./history.ts";
+import { limits } from "./holders.ts";
 import { lockLiveness } from "./liveness.ts";
 import { type Run, runTest } from "./run.ts";
 import { upgradeSchedule } from "./schedule.ts";
@@ -139,6 +141,9 @@ function assertNotVacuous({ history, elections, nonVoters }: Run, planned: reado
   );
   const refused = select(history, "write-large").filter(({ type }) => type !== "ok");
   assert.ok(refused.length >= count("fill-all-disks"), "full disks have refused no write");
+
+  const holders = new Set(select(history, "hold").map(({ input }) => `${input.user} ${input.limit}`));
+  assert.equal(holders.size, lockUsers.length * limits.length, `the only holders were ${[...holders]}`);
 
   const completed = ofClients(history).filter(({ type }) => type === "ok");
   assert.ok(completed.length >= operationsMin, `only ${completed.length} operations were ok`);
