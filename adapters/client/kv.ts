@@ -126,7 +126,7 @@ export interface Kv {
   watchList(prefix: string, options?: ReadOptions): Watch<Entry[]>;
 }
 
-export const keyPath = (key: string): string => pathTo("/v1/kv/", key, "The key");
+const keyPath = (key: string): string => pathTo("/v1/kv/", key, "The key");
 const toEntries = (rows: readonly RawKvPair[] = []): Entry[] => rows.map(entryOf);
 const toFirstEntry = (rows?: readonly RawKvPair[]): Entry | undefined => toEntries(rows)[0];
 

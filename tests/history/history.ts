@@ -81,7 +81,7 @@ export interface Lock {
 
 export const lockUsers = ["consul lock", "client.lock"] as const;
 
-export interface Hold {
+interface Hold {
   readonly name: string;
   readonly limit: number;
   readonly user: (typeof lockUsers)[number];

@@ -1,6 +1,6 @@
 /**
- * `consul lock` and the JavaScript client compete for the same lock and the same semaphore. Both run
- * in the test's process, so that their work is timed by the clock of the history.
+ * `consul lock` and the JavaScript client compete for the same lock and the same semaphore. Both
+ * run in the test's process, so that their work is timed by the clock of the history.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { createBasicClient } from "../../adapters/client/basic.ts";

@@ -111,7 +111,7 @@ export async function acquireLock(agent: LockAgent, options: AcquireOptions): Pr
   return undefined;
 }
 
-/** Resolves with the fence, or with undefined after `stop`, the deadline or the end of the lease. */
+/** Resolves with the fence, or undefined after `stop`, the deadline or the end of the lease. */
 async function contend(agent: LockAgent, lockable: Lockable, lease: Lease, options: AcquireOptions): Promise<number | undefined> {
   const { stop, deadline = Infinity, mayRetry, onContended } = options;
   const waiting = new CancelSource();

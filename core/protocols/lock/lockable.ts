@@ -54,7 +54,7 @@ export interface Contender {
   conflict(conflict: Conflict): Error;
 }
 
-export interface Conflict {
+interface Conflict {
   /** The text of Consul's Go client. */
   readonly message: string;
   /** A sentence that names the key and the remedy. */

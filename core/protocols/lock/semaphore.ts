@@ -126,7 +126,7 @@ export class Semaphore implements Lockable {
     }
   }
 
-  /** Others also write the common key, so only the index of our own is a fence that nobody shares. */
+  /** Others also write the common key, so only our own key has an index that nobody shares. */
   async #writeFence(cancel: Cancel): Promise<AcquireResult> {
     const { value } = this.#contender;
     // A write that changes nothing would leave the index as it is.
