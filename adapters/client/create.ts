@@ -138,7 +138,7 @@ export function createClientParts(
   // The shutdown ends only the user's watches. A lock's watch must last as long as its work.
   const tracked: Transport = {
     ...withDefaults(withAccessCheck(transport), options),
-    renews: typeof options.token === "function",
+    renewsToken: typeof options.token === "function",
     trackWatch: (end) => addParticipant(lifecycle, { end }),
   };
   const close = () => closeClient(lifecycle);

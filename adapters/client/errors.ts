@@ -46,6 +46,11 @@ export function isRejection(error: ConsulError): boolean {
   return error.code === "bad-request" || error.code === "permission-denied" || error.code === "not-found";
 }
 
+/** Says whether the token was deleted or has expired, as opposed to lacking a permission. */
+export function isUnknownToken(error: unknown): boolean {
+  return error instanceof ConsulError && error.status === 403 && error.message.includes("ACL not found");
+}
+
 /** Like `String(error)`, but includes the reasons that are nested in the error. */
 export function describeError(error: unknown): string {
   if (!isError(error)) return String(error);

@@ -158,7 +158,7 @@ function parseResponse(subject: string, request: ApiRequest, { ok, status }: Res
     if (error instanceof ConsulError) throw error;
 
     // The body may be a secret, so neither it nor the parser's error is passed on.
-    const advice = 'Does an agent run there? If so, set responseType to "text" or "bytes"';
+    const advice = 'Does an agent run there? If the path does not return JSON, set responseType to "text" or "bytes"';
     // The error is temporary, because a proxy may have sent its maintenance page.
     throw new ConsulError("unavailable", `${subject} answered ${status}, but not with JSON. ${advice}`, { status });
   }

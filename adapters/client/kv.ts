@@ -172,7 +172,7 @@ export function createKv(transport: Transport): Kv {
         await backOff(failures, options.signal);
       }
 
-      throw new ConsulError("contended", `Too many writes to "${key}". Use a lock on another key`);
+      throw new ConsulError("contended", `Too many conflicting writes to "${key}". Use a lock on another key`);
     },
     transaction: (operations, options) => runTransaction(transport, operations, options),
     watch: (key, options) => watch(transport, keyPath(key), readRequest(options), toFirstEntry),

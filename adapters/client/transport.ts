@@ -1,7 +1,7 @@
 /** Chooses the agent for each request, and fails over to the next one. */
 import type { Parsed } from "../../core/base/argument-rules.ts";
 import { agentUrlsOf, environmentOf, refuseUnsupportedVariables } from "./addresses.ts";
-import { ConsulError, describeError, isTemporary } from "./errors.ts";
+import { ConsulError, describeError, isTemporary, isUnknownToken } from "./errors.ts";
 import { type ApiRequest, type ApiResponse, exchange } from "./exchange.ts";
 import type { BasicClientOptions } from "./options.ts";
 import { checkPath } from "./paths.ts";
@@ -15,8 +15,8 @@ export interface Transport {
   report(error: unknown): void;
   /** Has the shutdown call `end`. Returns a function that cancels that. */
   trackWatch?(end: () => void): () => void;
-  /** A watch that has had an answer retries after a denial, because a new token may follow. */
-  readonly renews?: boolean;
+  /** A running watch retries when its token is gone, because a new one may follow. */
+  readonly renewsToken?: boolean;
   /** Sends one request to one agent. */
   sendTo<Body>(address: string, path: string, options: ApiRequest): Promise<ApiResponse<Body>>;
   /** Tries each agent at most once, beginning with the one that is in use. */
@@ -106,14 +106,14 @@ export async function retryUntilAborted<Result>(
   transport: Transport,
   signal: AbortSignal,
   attempt: () => Promise<Result>,
-  retriesDenials?: boolean,
+  awaitsNewToken?: boolean,
 ): Promise<Result> {
   for (let failures = 0; ; failures++) {
     signal.throwIfAborted();
     try {
       return await attempt();
     } catch (error) {
-      const mayPassLater = retriesDenials && (error as ConsulError).code === "permission-denied";
+      const mayPassLater = awaitsNewToken && isUnknownToken(error);
       if (!mayPassLater && !isTemporary(error)) throw error;
       transport.report(error);
       await backOff(failures, signal);

@@ -15,8 +15,8 @@ const intervalMin = 50;
 /**
  * Yields the current state, and then each different one. A slow reader skips states, but always
  * gets the latest. It ends with `break`, its `signal` or the client's `close()`. After an
- * `"unavailable"` error or the status 501, it calls `onError` and retries. It does the same after
- * `"permission-denied"` once it has yielded a state, if the token comes from a file or a function.
+ * `"unavailable"` error or the status 501, it calls `onError` and retries. It does the same if a
+ * token from a file or a function is revoked after the first state.
  * It throws every other error.
  */
 export type Watch<State> = AsyncGenerator<State, void, void>;
@@ -59,7 +59,7 @@ export function watch<Body, State>(
     let lastJson = "";
     // A token that is wrong from the start is a mistake, which the caller should learn at once.
     const pollUntilAnswered = () =>
-      retryUntilAborted(transport, signal, () => transport.failOver(poll), lastJson !== "" && transport.renews);
+      retryUntilAborted(transport, signal, () => transport.failOver(poll), lastJson !== "" && transport.renewsToken);
     for (;;) {
       const interval = pause(intervalMin, signal);
       const body = await runDetached(pollUntilAnswered);

@@ -1,7 +1,7 @@
 /** `pickEndpoint` and `watchEndpoint`, for programs that make their own connections. */
 import { abortSignal, nonEmpty, oneOf, type Rules } from "../../../core/base/argument-rules.ts";
 import { parseArgument, parseOptions } from "../arguments.ts";
-import { ConsulError, isRejection } from "../errors.ts";
+import { ConsulError, isRejection, isUnknownToken } from "../errors.ts";
 import type { Transport } from "../transport.ts";
 import { backOff, linkedAbortController } from "../waiting.ts";
 import { abortableWatch, type Watch } from "../watch.ts";
@@ -48,7 +48,7 @@ export function watchEndpoint(context: WatchContext, service: string, options?: 
 
   function onError(error: unknown): undefined {
     if (!(error instanceof ConsulError) || error.code === "closed") throw error;
-    const awaitsToken = hasYielded && transport.renews && error.code === "permission-denied";
+    const awaitsToken = hasYielded && transport.renewsToken && isUnknownToken(error);
     if (isRejection(error) && !awaitsToken) throw error;
     if (error.code !== lastError) transport.report(error);
     lastError = error.code;
