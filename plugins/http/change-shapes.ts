@@ -3,50 +3,96 @@
 import { formatLocalTimestamp, utc } from "../../core/base/dates/time-zone.ts";
 import { jsonString } from "../../core/formats/go/json-write.ts";
 import {
+  computed,
+  emitEmpty,
+  flag,
+  pointer,
+  type Shape,
+  type StructShape,
+  struct,
+  text,
+  uint,
+} from "../../core/formats/schema/schema.ts";
+import { defineRecord, field, omitEmpty, shapeVariant, table } from "../../core/formats/schema/table.ts";
+import { jsonWriter } from "../../core/formats/schema/write-json.ts";
+import {
   type Change,
   type ChangeKind,
   isHistoryGap,
   type KvHistoryGap,
+  type Leader,
   type RecordByChangeKind,
 } from "../../core/state/catalog/model/changes.ts";
+import {
+  checkRecordShape,
+  kvRecordShape,
+  nodeRecordShape,
+  sessionRecordShape,
+} from "../../core/state/catalog/model/record-tables.ts";
+import { catalogServiceShape } from "../../core/state/catalog/model/record-variants.ts";
 import type { KvRecord, LeaderTime } from "../../core/state/catalog/model/records.ts";
 import { isDeletion } from "../../core/state/catalog/tables/kv-history.ts";
-import { checkJson, kvJson, nodeJson, nodeServiceJson, sessionJson } from "./shapes.ts";
 
-const writers: { readonly [Kind in ChangeKind]: (record: RecordByChangeKind[Kind]) => string } = {
-  node: nodeJson,
-  service: (record) => `{"Node":${jsonString(record.node)},${nodeServiceJson(record).slice(1)}`,
-  check: checkJson,
-  output: checkJson,
-  session: sessionJson,
-  key: (record) => (record.isValueOmitted ? `{"ValueOmitted":true,${kvJson(record, "no value").slice(1)}` : kvJson(record)),
-  tree: ({ prefix }) => `{"Prefix":${jsonString(prefix)}}`,
-  leader: ({ node, term }) => `{"Node":${jsonString(node)},"Term":${term}}`,
-  reset: () => "null",
-  ready: () => "null",
+/** Null if the time is unknown. */
+const leaderTime: Shape = {
+  ...pointer(text),
+  toJson: (time: LeaderTime) => (time > 0 ? jsonString(formatLocalTimestamp(time, utc)) : "null"),
 };
 
-export function changeJson({ id, index, time, kind, isState, before, after }: Change): string {
-  const write = writers[kind] as (record: object) => string;
-  return (
-    `{"ID":${jsonString(id)},"Index":${index},"Time":${timeJson(time)},"Kind":"${kind}",${isState ? '"State":true,' : ""}` +
-    `"Before":${before === undefined ? "null" : write(before)},"After":${after === undefined ? "null" : write(after)}}`
+function changeWriter(record: StructShape): (change: Change) => string {
+  return jsonWriter(
+    table<Change>("", {
+      id: field("ID", text),
+      index: field("Index", uint),
+      time: field("Time", leaderTime),
+      kind: field("Kind", text),
+      isState: omitEmpty("State", flag),
+      before: field("Before", pointer(record)),
+      after: field("After", pointer(record)),
+    }),
   );
 }
 
-/** A version has all fields of a key, so that existing clients can decode it. */
-export function kvVersionJson(record: KvRecord): string {
-  const author = record.author === undefined ? "" : `"Author":${jsonString(record.author)},`;
-  return `{"Version":${record.modifyIndex},"Time":${timeJson(record.time)},${author}"Deleted":${isDeletion(record)},${kvJson(record).slice(1)}`;
+const changedKeyShape = shapeVariant(
+  kvRecordShape,
+  {
+    ValueOmitted: { ...flag, key: "isValueOmitted" },
+    Value: { get: ({ isValueOmitted, value }: RecordByChangeKind["key"]) => (isValueOmitted ? null : value) },
+  },
+  "ValueOmitted ...",
+);
+
+const writers: Readonly<Record<ChangeKind, (change: Change) => string>> = {
+  node: changeWriter(nodeRecordShape),
+  service: changeWriter(shapeVariant(catalogServiceShape, { Node: { ...emitEmpty(text), key: "node" } }, "Node ...")),
+  check: changeWriter(checkRecordShape),
+  output: changeWriter(checkRecordShape),
+  session: changeWriter(sessionRecordShape),
+  key: changeWriter(changedKeyShape),
+  tree: changeWriter(defineRecord("", { prefix: field("Prefix", text) })),
+  leader: changeWriter(table<Leader>("", { node: field("Node", text), term: field("Term", uint) })),
+  reset: changeWriter(struct({})),
+  ready: changeWriter(struct({})),
+};
+
+export function changeJson(change: Change): string {
+  return writers[change.kind](change);
 }
+
+const versionFields = {
+  Version: { ...emitEmpty(uint), key: "modifyIndex" },
+  Time: { ...emitEmpty(leaderTime), key: "time" },
+  Author: { ...text, key: "author" },
+  Deleted: emitEmpty(computed(flag, isDeletion)),
+};
+
+/** A version has all fields of a key, so that existing clients can decode it. */
+export const kvVersionJson = jsonWriter(shapeVariant(kvRecordShape, versionFields, "Version Time Author Deleted ..."));
+
+const gapEnd = defineRecord("", { index: field("Index", uint), time: field("Time", leaderTime) });
+const gapShape = table<KvHistoryGap>("", { prefix: field("Prefix", text), end: field("End", pointer(gapEnd)) });
+const gapJson = jsonWriter(defineRecord("", { gap: field("Gap", gapShape) }));
 
 export function kvVersionOrGapJson(item: KvRecord | KvHistoryGap): string {
-  if (!isHistoryGap(item)) return kvVersionJson(item);
-  const { prefix, end } = item;
-  const endJson = end === undefined ? "null" : `{"Index":${end.index},"Time":${timeJson(end.time)}}`;
-  return `{"Gap":{"Prefix":${jsonString(prefix)},"End":${endJson}}}`;
-}
-
-function timeJson(time: LeaderTime = 0): string {
-  return time > 0 ? `"${formatLocalTimestamp(time, utc)}"` : "null";
+  return isHistoryGap(item) ? gapJson({ gap: item }) : kvVersionJson(item);
 }

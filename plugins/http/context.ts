@@ -14,15 +14,17 @@ import type { Crypto } from "../../core/ports/crypto.ts";
 import type { Host } from "../../core/ports/host.ts";
 import type { Logger, LogMonitor, Metrics } from "../../core/ports/telemetry.ts";
 import { RefusalLog } from "../../core/scheduling/limits/refusal-log.ts";
+import { finish } from "../../core/scheduling/limits/steps.ts";
 import type { QueryKind, QueryOf, QueryResults, ResultItemOf } from "../../core/state/catalog/model/queries.ts";
 import { logError } from "./log.ts";
 import { isPretty, type ReadParameters } from "./query.ts";
-import { errorReply, jsonBody } from "./reply.ts";
+import { errorReply } from "./reply.ts";
 import { callerIpOf, type HttpReply, type HttpRequest } from "./route.ts";
 import {
   buildRenderedReply,
   createSharedReplyRead,
   effectiveConsistency,
+  encodeJsonListInSteps,
   errorMetaHeaders,
   type RenderedReply,
   renderListReplyUnlessLarge,
@@ -172,6 +174,7 @@ function sharedRead<Kind extends QueryKind>(
   const { maxStale } = options.parameters;
   const readOptions: ReadOptions = { ...where, consistency, ...(maxStale > 0 && !isCached && { maxStale }) };
   const { query, layout = "", render, list, parts, renderLong, errorsCarryIndex } = options;
+  const encoding = list as JsonListEncoding<ResultItemOf<Kind>>;
   const route = request.path.slice(0, request.path.length - request.rest.length);
   const onError = (error: unknown): HttpReply => errorReply(error, errorsCarryIndex ? errorMetaHeaders : []);
   return createSharedReplyRead<Kind>(
@@ -179,33 +182,21 @@ function sharedRead<Kind extends QueryKind>(
     {
       onError,
       isCached,
-      encode: (items, out) => jsonArrayPieces(items, list as JsonListEncoding<ResultItemOf<Kind>>, pretty, out),
+      encode: (items, out) => jsonArrayPieces(items, encoding, pretty, out),
     },
     {
       key: readCacheKey(query, readOptions, ["http", route, layout, shown ?? "", pretty]),
       query,
       options: readOptions,
       ...(isCached && { isNegative: (reply) => (reply as RenderedReply).body.length <= "null\n".length }),
-      render: (result, meta) =>
-        render?.(result, meta, pretty, shown) ??
-        buildRenderedReply(
-          200,
-          jsonBody(listJson(result as readonly ResultItemOf<Kind>[], list as JsonListEncoding<ResultItemOf<Kind>>), pretty),
-          meta,
-          shown,
-        ),
+      render(result, meta) {
+        if (render !== undefined) return render(result, meta, pretty, shown);
+        const items = result as readonly ResultItemOf<Kind>[];
+        return buildRenderedReply(200, finish(encodeJsonListInSteps(items, encoding, pretty)), meta, shown);
+      },
       ...(renderLong && { renderLong: (items, meta) => renderLong(items, meta, pretty, shown) }),
       ...(parts && { renderLong: (items, meta) => renderObjectReply(items, meta, parts, { pretty, consistency: shown }) }),
       ...(list && { renderLong: (items, meta) => renderListReplyUnlessLarge(items, meta, list, { pretty, consistency: shown }) }),
     },
   );
-}
-
-/** Writes a short list at once, which costs less than the steps of a long one. */
-function listJson<Item>(items: readonly Item[], { write, brackets = "[]" }: JsonListEncoding<Item>): string {
-  const written = items.map((item) => {
-    const json = write(item);
-    return typeof json === "string" ? json : [...json].join("");
-  });
-  return `${brackets[0]}${written.join(",")}${brackets[1]}`;
 }

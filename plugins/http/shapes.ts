@@ -4,11 +4,20 @@
  * return compact JSON.
  */
 
-import { unreachable } from "../../core/base/errors/errors.ts";
-import { jsonArray, jsonBase64, jsonListFieldParts, jsonString } from "../../core/formats/go/json-write.ts";
-import { int, map, pointer, text, uint } from "../../core/formats/schema/schema.ts";
-import { field, table } from "../../core/formats/schema/table.ts";
-import { jsonWriter } from "../../core/formats/schema/write-json.ts";
+import {
+  bytes,
+  computed,
+  int,
+  list,
+  map,
+  nullIfEmpty,
+  type Shape,
+  struct,
+  text,
+  uint,
+} from "../../core/formats/schema/schema.ts";
+import { embedded, field, type RecordShape, shapeVariant, table, withNullLists } from "../../core/formats/schema/table.ts";
+import { jsonPartsWriter, jsonWriter } from "../../core/formats/schema/write-json.ts";
 import type { Member } from "../../core/interfaces/api/cluster.ts";
 import type { UserEvent } from "../../core/interfaces/api/events.ts";
 import type { TxnResult } from "../../core/state/catalog/model/commands.ts";
@@ -16,6 +25,7 @@ import {
   checkRecordShape,
   coordinateEntryShape,
   coordinateShape,
+  kvRecordShape,
   nodeRecordShape,
   sessionRecordShape,
 } from "../../core/state/catalog/model/record-tables.ts";
@@ -25,104 +35,53 @@ import {
   nodeInfoNodeShape,
   serviceNodeShape,
 } from "../../core/state/catalog/model/record-variants.ts";
-import type {
-  CheckRecord,
-  CheckServiceNode,
-  Indexed,
-  KvRecord,
-  NodeInfo,
-  NodeRecord,
-  ServiceFields,
-  ServiceRecord,
-} from "../../core/state/catalog/model/records.ts";
+import type { CheckServiceNode, NodeInfo, ServiceFields } from "../../core/state/catalog/model/records.ts";
 
-/**
- * How an empty list is written: most replies have `[]`, and transactions and the UI have `null`.
- */
-export type EmptyListEncoding = "empty" | "null";
-
-const indexes = (record: Indexed): string => `"CreateIndex":${record.createIndex},"ModifyIndex":${record.modifyIndex}}`;
-
-export function kvJson(record: KvRecord, value: "value" | "no value" = "value"): string {
-  const session = record.session === undefined || record.session === "" ? "" : `"Session":${jsonString(record.session)},`;
-  const content = value === "value" ? jsonBase64(record.value) : "null";
-  return `{"LockIndex":${record.lockIndex},"Key":${jsonString(record.key)},"Flags":${record.flags},"Value":${content},${session}${indexes(record)}`;
-}
-
-export const nodeJson: (record: NodeRecord) => string = jsonWriter(nodeRecordShape);
+export const kvJson = jsonWriter(kvRecordShape);
+export const nodeJson = jsonWriter(nodeRecordShape);
 export const sessionJson = jsonWriter(sessionRecordShape);
 /** Writes a service and its node in one object, for /v1/catalog/service. */
 export const serviceNodeJson = jsonWriter(serviceNodeShape);
 
-const writeNodeHead = jsonWriter(nodeInfoNodeShape);
-const writeAgentService = jsonWriter(apiAgentServiceShape);
-const serviceWriters = { empty: jsonWriter(catalogServiceShape), null: jsonWriter(catalogServiceShape, "null") };
-const checkWriters = { empty: jsonWriter(checkRecordShape), null: jsonWriter(checkRecordShape, "null") };
+export const nodeServiceJson = jsonWriter(catalogServiceShape);
+export const checkJson = jsonWriter(checkRecordShape);
 
-export function nodeServiceJson(record: ServiceRecord, empty: EmptyListEncoding = "empty"): string {
-  return (empty === "null" ? serviceWriters.null : serviceWriters.empty)(record);
-}
+/** Transactions, prepared queries and the UI's routes have null for an empty list. */
+const serviceWithNulls = withNullLists(catalogServiceShape);
+const checkWithNulls = withNullLists(checkRecordShape);
 
-export function checkJson(record: CheckRecord, empty: EmptyListEncoding = "empty"): string {
-  return (empty === "null" ? checkWriters.null : checkWriters.empty)(record);
-}
-
-/** Writes an instance with its node and its checks, for /v1/health/service. */
-/** The result may be kept, so it is joined: a concatenation would hold on to all its parts. */
-export function checkServiceNodeJson({ node, service, checks }: CheckServiceNode): string {
-  return [
-    '{"Node":',
-    nodeJson(node),
-    ',"Service":',
-    nodeServiceJson(service),
-    ',"Checks":',
-    jsonArray(checks, checkWriters.empty),
-    "}",
-  ].join("");
-}
-
-export function nodeInfoJson(info: NodeInfo): string {
-  return [...nodeInfoJsonParts(info)].join("");
-}
+const instanceShape = table<CheckServiceNode>("structs.CheckServiceNode", {
+  node: field("Node", nodeRecordShape),
+  service: field("Service", catalogServiceShape),
+  checks: field("Checks", list(checkRecordShape)),
+});
+export const checkServiceNodeJson = jsonWriter(instanceShape);
+export const instanceWithNullsShape = shapeVariant(instanceShape, {
+  Service: serviceWithNulls,
+  Checks: nullIfEmpty(list(checkWithNulls)),
+});
 
 /** One node may have thousands of services. */
-export function* nodeInfoJsonParts({ node, services, checks }: NodeInfo): Generator<string, void, undefined> {
-  const head = `${writeNodeHead(node).slice(0, -1)},"Services":[`;
-  const listed = yield* jsonListFieldParts(head, services, (service) => nodeServiceJson(service, "null"));
-  yield `${yield* jsonListFieldParts(`${listed}],"Checks":[`, checks, (check) => checkJson(check, "null"))}]}`;
-}
-
-/** A node with its services as a map by their IDs, for /v1/catalog/node. */
-export function* nodeServicesJsonParts(node: NodeRecord, services: readonly ServiceRecord[]): Generator<string, void, undefined> {
-  const write = (service: ServiceRecord): string => `${jsonString(service.id)}:${nodeServiceJson(service)}`;
-  yield `${yield* jsonListFieldParts(`{"Node":${nodeJson(node)},"Services":{`, services, write)}}}`;
-}
-
-/** A node with its services as a list, for /v1/catalog/node-services. */
-export function* nodeServiceListJsonParts(
-  node: NodeRecord,
-  services: readonly ServiceRecord[],
-): Generator<string, void, undefined> {
-  yield `${yield* jsonListFieldParts(`{"Node":${nodeJson(node)},"Services":[`, services, (service) => nodeServiceJson(service))}]}`;
-}
+export const nodeInfoJsonParts = jsonPartsWriter(
+  table<NodeInfo>("structs.NodeInfo", {
+    node: embedded(nodeInfoNodeShape),
+    services: field("Services", list(serviceWithNulls)),
+    checks: field("Checks", list(checkWithNulls)),
+  }),
+);
 
 export const coordinateJson = jsonWriter(coordinateShape);
 export const coordinateEntryJson = jsonWriter(coordinateEntryShape);
 
-export function txnResultJson(result: TxnResult): string {
-  switch (result.on) {
-    case "kv":
-      return `{"KV":${kvJson(result.record)}}`;
-    case "node":
-      return `{"Node":${nodeJson(result.record)}}`;
-    case "service":
-      return `{"Service":${nodeServiceJson(result.record, "null")}}`;
-    case "check":
-      return `{"Check":${checkJson(result.record, "null")}}`;
-    default:
-      return unreachable(result);
-  }
-}
+const resultOn = (on: TxnResult["on"], shape: Shape) => computed(shape, (result: TxnResult) => result.on === on && result.record);
+
+export const txnResultShape: RecordShape<TxnResult> = struct({
+  KV: resultOn("kv", kvRecordShape),
+  Node: resultOn("node", nodeRecordShape),
+  Service: resultOn("service", serviceWithNulls),
+  Check: resultOn("check", checkWithNulls),
+});
+export const txnResultJson = jsonWriter(txnResultShape);
 
 /** Serf's numbers for the status of a member. */
 const serfMemberStatusCodes = { none: 0, alive: 1, leaving: 2, left: 3, failed: 4 } as const;
@@ -145,7 +104,7 @@ export const memberJson = jsonWriter(memberShape);
 export const eventShape = table<UserEvent>("structs.UserEvent", {
   id: field("ID", text),
   name: field("Name", text),
-  payload: field("Payload", { ...pointer(text), toJson: jsonBase64 }),
+  payload: field("Payload", bytes),
   nodeFilter: field("NodeFilter", text),
   serviceFilter: field("ServiceFilter", text),
   tagFilter: field("TagFilter", text),
@@ -153,6 +112,8 @@ export const eventShape = table<UserEvent>("structs.UserEvent", {
   time: field("LTime", uint),
 });
 export const eventJson = jsonWriter(eventShape);
+
+const writeAgentService = jsonWriter(apiAgentServiceShape);
 
 /** Writes a service as its own agent shows it. An option that is "" is left out. */
 export function agentServiceJson(service: ServiceFields, { datacenter = "", contentHash = "" } = {}): string {

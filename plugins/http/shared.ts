@@ -209,6 +209,8 @@ export function* encodeJsonListInSteps<Item>(
 
 /** Concatenates a long body, yielding between turns. */
 export function* concatInTurns(pieces: readonly Bytes[]): Generator<undefined, Bytes, undefined> {
+  if (pieces.length === 1) return pieces[0] as Bytes;
+
   const body = new Uint8Array(pieces.reduce((length, piece) => length + piece.length, 0));
   let at = 0;
   let yieldAt = copiedBetweenPauses;

@@ -2,15 +2,11 @@
 
 import { rejected } from "../../core/base/errors/errors.ts";
 import { formatIp, parseUnmappedIp } from "../../core/formats/go/ip.ts";
-import {
-  type JsonTextParts,
-  jsonArray,
-  jsonListFieldParts,
-  jsonObjectPieces,
-  jsonString,
-} from "../../core/formats/go/json-write.ts";
+import { jsonObjectPieces } from "../../core/formats/go/json-write.ts";
 import { atoi } from "../../core/formats/go/numbers.ts";
-import { jsonWriter } from "../../core/formats/schema/write-json.ts";
+import { list, text } from "../../core/formats/schema/schema.ts";
+import { defineRecord, embedded, field } from "../../core/formats/schema/table.ts";
+import { jsonPartsWriter, jsonWriter } from "../../core/formats/schema/write-json.ts";
 import type { CacheMeta } from "../../core/interfaces/api/cache.ts";
 import type { Consistency, ReadMeta, ReadOptions } from "../../core/interfaces/api/store.ts";
 import { executionTailShape, explanationShape } from "../../core/interfaces/endpoints/wire/query-results.ts";
@@ -29,13 +25,19 @@ import { isPretty, type ReadParameters, readParameters } from "../http/query.ts"
 import { jsonHeaders, jsonReply } from "../http/reply.ts";
 import type { HttpReply, HttpRequest } from "../http/route.ts";
 import { addressTranslationFor } from "../http/routes/translate.ts";
-import { checkJson, nodeJson, nodeServiceJson } from "../http/shapes.ts";
+import { instanceWithNullsShape } from "../http/shapes.ts";
 import { concatInTurns, effectiveConsistency, metaHeaders } from "../http/shared.ts";
 
 /** Every agent can decode a limit up to this one. */
 const limitMax = 2 ** 31 - 1;
 
-const executionTailJson = jsonWriter(executionTailShape);
+const executionJsonParts = jsonPartsWriter(
+  defineRecord("", {
+    service: field("Service", text),
+    instances: field("Nodes", list<CheckServiceNode>(instanceWithNullsShape)),
+    tail: embedded(executionTailShape),
+  }),
+);
 const explanationJson = jsonWriter(explanationShape);
 
 export interface PreparedQueryRouteContext extends ApiContext {
@@ -57,13 +59,9 @@ export async function execute(
   const found = await executed(context, request, execution);
   const { service, instances, datacenter } = found.result;
   const seen = addressTranslationFor(agent, { options: { datacenter } });
-  function* parts(): JsonTextParts {
-    const head = `{"Service":${jsonString(service)},"Nodes":[`;
-    const listed = yield* jsonListFieldParts(head, instances, (instance) => instanceJson(seen.instance(instance)));
-    const tail = executionTailJson({ result: found.result, meta: bodyMetaOf(found) });
-    yield `${listed}],${tail.slice(1)}`;
-  }
-  const pieces = await inTurns(clock, jsonObjectPieces(parts(), isPretty(request, agent)));
+  const tail = { result: found.result, meta: bodyMetaOf(found) };
+  const parts = executionJsonParts({ service, instances: instances.map(seen.instance), tail });
+  const pieces = await inTurns(clock, jsonObjectPieces(parts, isPretty(request, agent)));
   return { status: 200, headers: [...jsonHeaders, ...headersOf(found)], body: await inTurns(clock, concatInTurns(pieces)) };
 }
 
@@ -115,12 +113,6 @@ async function freshEnough<Found extends Pick<Provenance, "meta">>(
   const found = await read(options);
   if (maxStale === 0 || found.meta.lastContact <= maxStale) return { ...found, consistency };
   return { ...(await read({ ...options, consistency: "default" })), consistency: "default" };
-}
-
-/** Empty lists are null here, unlike in /v1/health. */
-function instanceJson({ node, service, checks }: CheckServiceNode): string {
-  const listed = checks.length === 0 ? "null" : jsonArray(checks, (check) => checkJson(check, "null"));
-  return `{"Node":${nodeJson(node)},"Service":${nodeServiceJson(service, "null")},"Checks":${listed}}`;
 }
 
 function bodyMetaOf({ meta, consistency }: Provenance) {

@@ -1,7 +1,7 @@
 /** /v1/query: prepared queries. execute-route.ts executes and explains them. */
 
 import { type DecodedFields, safeInt } from "../../core/formats/go/json-decode.ts";
-import { jsonInInsertionOrder } from "../../core/formats/go/json-write.ts";
+import { jsonArray, jsonInInsertionOrder } from "../../core/formats/go/json-write.ts";
 import { jsonWriter } from "../../core/formats/schema/write-json.ts";
 import {
   applyPreparedQuery,
@@ -81,7 +81,7 @@ async function get(context: ApiContext, request: HttpRequest): Promise<HttpReply
     showConsistency: true,
     errorsCarryIndex: false,
     render: (result, meta, pretty, consistency) =>
-      buildRenderedReply(200, jsonBody(`[${queryJson(requirePreparedQuery(result))}]`, pretty), meta, consistency),
+      buildRenderedReply(200, jsonBody(jsonArray([requirePreparedQuery(result)], queryJson), pretty), meta, consistency),
   });
 }
 

@@ -49,19 +49,21 @@ export function jsonObject(members: Readonly<Record<string, string>>): string {
 }
 
 /**
- * An object with long lists, in parts. Each part but the last ends after a comma in a list or map
- * that is a field of the object; see {@link jsonListFieldParts}.
+ * An object with long lists, in parts. Each part but the last ends before an item of a list or map
+ * that is a field of the object; see {@link jsonObjectParts}.
  */
 export type JsonTextParts = Iterable<string>;
 
 /** A list that is written as it comes; see {@link jsonArrayPieces}. */
-export interface JsonListEncoding<Item> {
-  readonly write: (item: Item) => string | JsonTextParts;
-  /** Braces where `write` gives names with their values. */
-  readonly brackets?: "[]" | "{}";
+export interface JsonListEncoding<Item, Written = string | JsonTextParts> {
+  readonly write: (item: Item) => Written;
+  /** Makes it a map, which has each item under this name. */
+  readonly nameOf?: (item: Item) => string;
   /** How deep the items are indented where the list is a part of something. 1 when left out. */
   readonly level?: number;
 }
+
+const bracketsFor = (nameOf: unknown) => (nameOf === undefined ? (["[", "]"] as const) : (["{", "}"] as const));
 
 /**
  * So much text at most waits to be encoded, but for one item. Longer ones cost the engine more for
@@ -100,12 +102,12 @@ class Pieces {
  */
 export function* jsonArrayPieces<Item>(
   items: Iterable<Item | undefined>,
-  { write, brackets = "[]", level = 1 }: JsonListEncoding<Item>,
+  { write, nameOf, level = 1 }: JsonListEncoding<Item>,
   pretty: boolean,
   out?: Bytes[],
 ): Generator<undefined, Bytes[], undefined> {
   const pieces = new Pieces(out);
-  const [open, close] = brackets === "[]" ? ["[", "]"] : ["{", "}"];
+  const [open, close] = bracketsFor(nameOf);
   const indent = "    ".repeat(level);
   let isEmpty = true;
   for (const item of items) {
@@ -113,6 +115,7 @@ export function* jsonArrayPieces<Item>(
       const before = isEmpty ? open : ",";
       isEmpty = false;
       pieces.add(pretty ? `${before}\n${indent}` : before);
+      if (nameOf !== undefined) pieces.add(`${jsonString(nameOf(item))}${pretty ? ": " : ":"}`);
       const written = write(item);
       if (typeof written !== "string") yield* addParts(pieces, written, pretty, level);
       else if (!pieces.add(pretty ? indentJson(written, "    ", level) : written)) continue;
@@ -160,25 +163,54 @@ function* addParts(
 /** Items that are written into one part. */
 const itemsPerPart = 16;
 
-/**
- * Writes a list that is a field of an object: `before` and the items with commas between them.
- * Yields {@link JsonTextParts}, and returns the text that follows the last one.
- */
-export function* jsonListFieldParts<Item>(
-  before: string,
-  items: readonly Item[],
-  write: (item: Item) => string,
-): Generator<string, string, undefined> {
-  let text = before;
-  for (let at = 0; at < items.length; at++) {
-    if (at > 0) text += ",";
-    if (at % itemsPerPart === itemsPerPart - 1) {
-      yield text;
-      text = "";
+/** A list or map that is a field of an object, and may be long. */
+interface LongField<Item> extends JsonListEncoding<Item, string> {
+  readonly items: readonly Item[];
+}
+
+/** The value of a field: its JSON, or the result of {@link longField}. */
+export type JsonField = string | LongField<unknown>;
+
+export function longField<Item>(items: readonly Item[], encoding: JsonListEncoding<Item, string>): JsonField {
+  return { items, ...encoding } as LongField<unknown>;
+}
+
+/** Writes an object whose fields may be long. */
+export function* jsonObjectParts(fields: Iterable<readonly [name: string, value: JsonField]>): JsonTextParts {
+  let text = "{";
+  let separator = "";
+  let written = 0;
+  for (const [name, value] of fields) {
+    text += `${separator}${jsonString(name)}:`;
+    separator = ",";
+    if (typeof value === "string") {
+      text += value;
+      continue;
     }
-    text += write(items[at] as Item);
+
+    const { items, write, nameOf } = value;
+    const [open, close] = bracketsFor(nameOf);
+    text += open;
+    for (let at = 0; at < items.length; at++) {
+      if (at > 0) text += ",";
+      if (++written % itemsPerPart === 0) {
+        yield text;
+        text = "";
+      }
+      if (nameOf !== undefined) text += `${jsonString(nameOf(items[at]))}:`;
+      text += write(items[at]);
+    }
+    text += close;
   }
-  return text;
+  yield `${text}}`;
+}
+
+const anyCharacter = /./;
+
+/** For JSON that is kept. A concatenation holds on to all its parts until something reads it. */
+export function flattened(json: string): string {
+  anyCharacter.test(json);
+  return json;
 }
 
 export function jsonStrings(items: readonly string[]): string {

@@ -5,7 +5,10 @@
  * The value of a plain `struct` has Consul's names, and leaves out the empty fields: a config entry
  * or a proxy. The value of a `table` (table.ts) is a record with our names: a node or a service.
  */
+
+import type { Bytes } from "../../base/bytes.ts";
 import type { EpochMillis, Millis } from "../../base/types/ids.ts";
+import { jsonBase64 } from "../go/json-write.ts";
 
 export type Shape = (
   | { readonly kind: "string" | "bool" | "int" | "uint" | "uint32" | "any" }
@@ -103,6 +106,7 @@ export const uint64: ShapeOf<number | bigint> = { kind: "uint64" };
 export const millis: ShapeOf<Millis> = { kind: "millis" };
 export const millisAsText: ShapeOf<Millis> = { ...millis, shownAs: "text" };
 export const base64: ShapeOf<string> = { ...text, isSentAsBytes: true };
+export const bytes: ShapeOf<Bytes> = { kind: "string", isOptional: true, toJson: jsonBase64 };
 export const time: ShapeOf<EpochMillis> = { kind: "time" };
 export const anything: Shape = { kind: "any" };
 export const uint32: Shape = { kind: "uint32" };

@@ -3,7 +3,7 @@ import { assert } from "../../base/errors/errors.ts";
 import { deepEqual } from "../../base/objects/deep-equal.ts";
 import { isZeroValue } from "../../base/objects/json.ts";
 import type { Json } from "../../base/types/json.ts";
-import type { FieldOptions, Shape, ShapeOf, StructShape, ValueOf } from "./schema.ts";
+import { type FieldOptions, nullIfEmpty, type Shape, type ShapeOf, type StructShape, type ValueOf } from "./schema.ts";
 
 /** A struct whose values have the type `Row`. */
 export interface RecordShape<Row> extends StructShape {
@@ -96,6 +96,12 @@ export function shapeVariant<Row>(
     assert("kind" in shape, `the struct has a field ${name}`);
     if (changes[name] !== null) fields[name] = shape as Shape;
   }
+  return { ...base, fields };
+}
+
+/** Some of Consul's replies have null for each empty list of a record. */
+export function withNullLists<Row>(base: RecordShape<Row>): RecordShape<Row> {
+  const fields = mapFields(base, (shape) => (shape.kind === "list" ? nullIfEmpty(shape as Shape) : shape));
   return { ...base, fields };
 }
 

@@ -3,26 +3,23 @@
 import { isObject, isZeroValue } from "../../base/objects/json.ts";
 import type { Json } from "../../base/types/json.ts";
 import { formatDuration } from "../go/duration.ts";
-import { jsonArray, jsonMap, jsonString, jsonStrings, jsonWithSortedKeys } from "../go/json-write.ts";
+import {
+  type JsonField,
+  type JsonTextParts,
+  jsonArray,
+  jsonMap,
+  jsonObjectParts,
+  jsonString,
+  jsonWithSortedKeys,
+  longField,
+} from "../go/json-write.ts";
 import { timeJson, zeroTime } from "../go/times.ts";
-import { type Shape, zeroOf } from "./schema.ts";
+import { type Shape, type StructShape, zeroOf } from "./schema.ts";
 import { type AnyRecord, fieldGetter, isEmptyField, type RecordShape, withConversion } from "./table.ts";
 
-/** Call this once, and keep the function. Some of Consul's replies have null for an empty list. */
-export function jsonWriter<Row>(struct: RecordShape<Row>, emptyList: "[]" | "null" = "[]"): (row: Row) => string {
-  const steps = Object.entries(struct.fields).map(([name, shape]) => {
-    const write = valueWriter(shape, emptyList);
-    const label = `"${shape.jsonName ?? name}":`;
-    return {
-      shape,
-      first: `{${label}`,
-      next: `,${label}`,
-      get: fieldGetter(shape, name),
-      write: withConversion(shape, write),
-      absent: absentJson(shape, write),
-      omitsEmpty: !shape.isAlwaysShown,
-    };
-  });
+/** Call this once, and keep the function. */
+export function jsonWriter<Row>(struct: RecordShape<Row>): (row: Row) => string {
+  const steps = fieldWriters(struct);
   return (row) => {
     let json = "";
     for (const step of steps) {
@@ -35,6 +32,43 @@ export function jsonWriter<Row>(struct: RecordShape<Row>, emptyList: "[]" | "nul
   };
 }
 
+/** Like {@link jsonWriter}, for a record whose lists may be too long for one turn. */
+export function jsonPartsWriter<Row>(struct: RecordShape<Row>): (row: Row) => JsonTextParts {
+  const steps = fieldWriters(struct).map((step) => ({
+    ...step,
+    writeItem: step.shape.kind === "list" ? valueWriter(step.shape.of) : undefined,
+  }));
+  return (row) => {
+    const fields: [string, JsonField][] = [];
+    for (const { name, shape, get, write, writeItem, absent, omitsEmpty } of steps) {
+      const value = (get(row as AnyRecord) ?? null) as Json;
+      if (omitsEmpty && isEmptyField(shape, value)) continue;
+
+      const hasItems = writeItem !== undefined && Array.isArray(value) && value.length > 0;
+      if (hasItems) fields.push([name, longField(value, { write: writeItem })]);
+      else fields.push([name, value === null ? absent : write(value)]);
+    }
+    return jsonObjectParts(fields);
+  };
+}
+
+function fieldWriters({ fields }: StructShape) {
+  return Object.entries(fields).map(([goName, shape]) => {
+    const name = shape.jsonName ?? goName;
+    const write = valueWriter(shape);
+    return {
+      name,
+      shape,
+      first: `{"${name}":`,
+      next: `,"${name}":`,
+      get: fieldGetter(shape, goName),
+      write: withConversion(shape, write),
+      absent: absentJson(shape, write),
+      omitsEmpty: !shape.isAlwaysShown,
+    };
+  });
+}
+
 function absentJson(shape: Shape, write: (value: Json) => string): string {
   if (shape.kind === "time") return jsonString(zeroTime);
 
@@ -43,7 +77,7 @@ function absentJson(shape: Shape, write: (value: Json) => string): string {
 }
 
 /** Only tables have checked types. The other structs are free-form data to the snapshot check. */
-function valueWriter(shape: Shape, emptyList: "[]" | "null"): (value: Json) => string {
+function valueWriter(shape: Shape): (value: Json) => string {
   if (shape.toJson !== undefined) return shape.toJson as (value: Json) => string;
   switch (shape.kind) {
     case "struct": {
@@ -53,15 +87,11 @@ function valueWriter(shape: Shape, emptyList: "[]" | "null"): (value: Json) => s
       return (value) => (isZeroValue(value) ? empty : write(value));
     }
     case "list": {
-      const write = valueWriter(shape.of, "[]");
-      const isChecked = shape.of.kind === "string" && shape.key !== undefined;
-      return (value) => {
-        if (!Array.isArray(value)) return "null";
-        return value.length === 0 ? emptyList : isChecked ? jsonStrings(value) : jsonArray(value, write);
-      };
+      const write = valueWriter(shape.of);
+      return (value) => (Array.isArray(value) ? jsonArray(value, write) : "null");
     }
     case "map": {
-      const write = valueWriter(shape.of, "[]");
+      const write = valueWriter(shape.of);
       return (value) => (isObject(value) ? jsonMap(value, write) : "null");
     }
     case "millis":

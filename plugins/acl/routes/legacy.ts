@@ -5,15 +5,15 @@ import { jsonInInsertionOrder } from "../../../core/formats/go/json-write.ts";
 import { jsonReader } from "../../../core/formats/schema/read.ts";
 import { jsonWriter } from "../../../core/formats/schema/write-json.ts";
 import { inTurns, messageOf, text, utf8 } from "../../../core/interfaces/plugin/mod.ts";
-import { visitAll } from "../../../core/scheduling/limits/steps.ts";
 import { unknownTokenError } from "../../../core/state/acl/denial.ts";
 import { legacyTokenShape } from "../../../core/state/acl/reply-shapes.ts";
 import { withoutIndexes } from "../../../core/state/catalog/model/index-columns.ts";
 import { jsonBodyBytesMax } from "../../http/bodies.ts";
 import { isPretty, readParameters } from "../../http/query.ts";
 import { goTypeOfTable } from "../../http/registration/go-types.ts";
-import { HttpError, jsonReply, textReply } from "../../http/reply.ts";
+import { HttpError, jsonHeaders, textReply } from "../../http/reply.ts";
 import type { HttpReply, HttpRequest } from "../../http/route.ts";
+import { encodeJsonListInSteps } from "../../http/shared.ts";
 import { translateRules } from "../../shared/legacy-acl-rules.ts";
 import { type LegacyDraft, toLegacyTokens } from "../legacy.ts";
 import type { AclResultsByRequestKind } from "../requests.ts";
@@ -103,12 +103,8 @@ async function listReply(
   request: HttpRequest,
   { tokens, index }: AclResultsByRequestKind["legacyList"],
 ) {
-  const items: string[] = [];
-  await inTurns(
-    clock,
-    visitAll(tokens, (token) => items.push(legacyTokenJson(token))),
-  );
-  return jsonReply(`[${items.join()}]`, isPretty(request, agent), 200, headersAtIndex(index));
+  const body = await inTurns(clock, encodeJsonListInSteps(tokens, { write: legacyTokenJson }, isPretty(request, agent)));
+  return { status: 200, headers: [...jsonHeaders, ...headersAtIndex(index)], body };
 }
 
 async function translated({ clock }: RouteContext, rules: string): Promise<HttpReply> {

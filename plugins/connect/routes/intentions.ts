@@ -2,7 +2,7 @@
 
 import { compareAsUtf8 } from "../../../core/base/bytes.ts";
 import { rejected } from "../../../core/base/errors/errors.ts";
-import { type JsonTextParts, jsonInInsertionOrder, jsonListFieldParts, jsonString } from "../../../core/formats/go/json-write.ts";
+import { jsonInInsertionOrder, jsonObjectParts, longField } from "../../../core/formats/go/json-write.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
 import {
   checkSourceType,
@@ -65,13 +65,9 @@ function match(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const names = [...new Set(request.query.all("name"))].sort(compareAsUtf8);
   if (names.length === 0) throw notSet("name");
   checkMatchNameLimit(names.length);
-  function* parts(lists: readonly (readonly IntentionRecord[])[]): JsonTextParts {
-    for (const [at, rows] of lists.entries()) {
-      const key = `${at === 0 ? "{" : ","}${jsonString(names[at] ?? "")}:`;
-      yield rows.length === 0 ? `${key}null` : `${yield* jsonListFieldParts(`${key}[`, rows, intentionJson)}]`;
-    }
-    yield "}";
-  }
+  const listed = (rows: readonly IntentionRecord[]) => (rows.length === 0 ? "null" : longField(rows, { write: intentionJson }));
+  const parts = (lists: readonly (readonly IntentionRecord[])[]) =>
+    jsonObjectParts(lists.map((rows, at) => [names[at] ?? "", listed(rows)]));
   return serveShared<"intentionMatch">(context, request, {
     ...sharedReadOptions(context, request),
     query: { kind: "intentionMatch", side, ends: names.map((name) => endFrom("name", name)) },

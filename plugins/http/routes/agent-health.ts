@@ -6,6 +6,7 @@
 import { utf8 } from "../../../core/base/bytes.ts";
 import { sameName } from "../../../core/base/text/names.ts";
 import { jsonArray, jsonInInsertionOrder, jsonObject, jsonString } from "../../../core/formats/go/json-write.ts";
+import { withNullLists } from "../../../core/formats/schema/table.ts";
 import { jsonWriter } from "../../../core/formats/schema/write-json.ts";
 import type { LocalCheck, LocalService } from "../../../core/interfaces/api/local.ts";
 import { apiHealthCheckShape } from "../../../core/state/catalog/model/record-variants.ts";
@@ -111,4 +112,4 @@ function clientCheckJson({ check }: LocalCheck, node: string): string {
   return writeClientCheck({ node, createIndex: 0, modifyIndex: 0, ...check, type: "" });
 }
 
-const writeClientCheck = jsonWriter(apiHealthCheckShape, "null");
+const writeClientCheck = jsonWriter(withNullLists(apiHealthCheckShape));

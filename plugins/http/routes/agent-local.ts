@@ -4,7 +4,7 @@
 
 import type { Cancel } from "../../../core/base/types/cancel.ts";
 import type { Millis } from "../../../core/base/types/ids.ts";
-import { jsonString, sortByBytes } from "../../../core/formats/go/json-write.ts";
+import { sortByBytes } from "../../../core/formats/go/json-write.ts";
 import { untilPermissionsChange } from "../../../core/interfaces/api/acl.ts";
 import type { LocalApi } from "../../../core/interfaces/api/local.ts";
 import { effectiveWait } from "../../../core/interfaces/api/store.ts";
@@ -43,7 +43,7 @@ function services(context: ApiContext, request: HttpRequest): Promise<HttpReply>
     entries: agent.local.services,
     isVisible: ({ authorizer }, entry) => authorizer.allows("service", "read", entry.service.service),
     keep: ({ service: fields }) => keep?.(fields) ?? true,
-    write: ([id, entry]) => `${jsonString(id)}:${agentServiceJson(entry.service, { datacenter: agent.config.datacenter })}`,
+    write: ([, entry]) => agentServiceJson(entry.service, { datacenter: agent.config.datacenter }),
   });
 }
 
@@ -84,7 +84,7 @@ function checks(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
     entries: agent.local.checks,
     isVisible: (caller, { check }) => canReadCheck(agent, caller, check.checkId),
     keep: ({ check }) => keep?.({ ...check, node, createIndex: 0, modifyIndex: 0 } satisfies CheckRecord) ?? true,
-    write: ([id, { check }]) => `${jsonString(id)}:${checkJson({ node, createIndex: 0, modifyIndex: 0, ...check })}`,
+    write: ([, { check }]) => checkJson({ node, createIndex: 0, modifyIndex: 0, ...check }),
   });
 }
 
@@ -107,7 +107,7 @@ async function listReply<Entry>(
   const shown = (function* () {
     for (const entry of visible) yield keep(entry[1]) ? entry : undefined;
   })();
-  const steps = encodeJsonListInSteps(shown, { write, brackets: "{}" }, isPretty(request, agent));
+  const steps = encodeJsonListInSteps(shown, { write, nameOf: ([id]) => id }, isPretty(request, agent));
   return { status: 200, headers, body: await inTurns(clock, steps) };
 }
 

@@ -2,7 +2,7 @@
 
 import { compareAsUtf8 } from "../../../core/base/bytes.ts";
 import { foldCase, listedSpelling } from "../../../core/base/text/names.ts";
-import { type JsonTextParts, jsonInInsertionOrder, jsonListFieldParts } from "../../../core/formats/go/json-write.ts";
+import { type JsonTextParts, jsonInInsertionOrder, jsonObjectParts, longField } from "../../../core/formats/go/json-write.ts";
 import { rowsBetweenPauses, type Steps, sortInSteps } from "../../../core/scheduling/limits/steps.ts";
 import type { NodeInfo } from "../../../core/state/catalog/model/records.ts";
 
@@ -56,12 +56,8 @@ class Tallies {
   }
 }
 
-function* parts(lists: Readonly<Record<string, readonly Tally[]>>): JsonTextParts {
+function parts(lists: Readonly<Record<string, readonly Tally[]>>): JsonTextParts {
   const write = ({ Name, ...counts }: Tally): string => jsonInInsertionOrder(Name === "" ? counts : { Name, ...counts });
-  let text = "";
-  for (const [field, list] of Object.entries(lists)) {
-    const head = `${text}${text === "" ? "{" : ","}"${field}":`;
-    text = list.length === 0 ? `${head}null` : `${yield* jsonListFieldParts(`${head}[`, list, write)}]`;
-  }
-  yield `${text}}`;
+  const listed = (tallies: readonly Tally[]) => (tallies.length === 0 ? "null" : longField(tallies, { write }));
+  return jsonObjectParts(Object.entries(lists).map(([name, tallies]) => [name, listed(tallies)]));
 }

@@ -3,14 +3,23 @@
 import { compareAsUtf8 } from "../../../core/base/bytes.ts";
 import { rejected } from "../../../core/base/errors/errors.ts";
 import type { DecodedFields } from "../../../core/formats/go/json-decode.ts";
-import { type JsonTextParts, jsonArray, jsonObject, jsonString, jsonStrings } from "../../../core/formats/go/json-write.ts";
+import {
+  flattened,
+  type JsonField,
+  type JsonTextParts,
+  jsonArray,
+  jsonObject,
+  jsonObjectParts,
+  jsonStrings,
+  longField,
+} from "../../../core/formats/go/json-write.ts";
 import { formatMultiError } from "../../../core/formats/go/text.ts";
 import { emitEmpty, uint } from "../../../core/formats/schema/schema.ts";
 import { shapeVariant } from "../../../core/formats/schema/table.ts";
 import type { WriteOptions } from "../../../core/interfaces/api/store.ts";
 import { memoizeByRow } from "../../../core/state/catalog/model/memoize-by-row.ts";
 import type { QueryResults, ResultItemOf } from "../../../core/state/catalog/model/queries.ts";
-import type { ServiceInstance } from "../../../core/state/catalog/model/records.ts";
+import type { ServiceInstance, ServiceRecord } from "../../../core/state/catalog/model/records.ts";
 import { validateRepeatedNames } from "../../../core/state/catalog/model/validate-service.ts";
 import { catalogCheckType } from "../../../core/state/config/definitions/check-kind.ts";
 import { stringifyByShape } from "../../../core/state/connect/entry-json.ts";
@@ -42,7 +51,7 @@ import {
   refuseNamespace,
 } from "../query.ts";
 import { booleanReply, jsonBody, jsonReply } from "../reply.ts";
-import { nodeJson, nodeServiceListJsonParts, nodeServicesJsonParts, serviceNodeJson } from "../shapes.ts";
+import { nodeJson, nodeServiceJson, serviceNodeJson } from "../shapes.ts";
 import { buildRenderedReply } from "../shared.ts";
 import {
   catalogHealthServeOptions,
@@ -127,14 +136,11 @@ function services(context: ApiContext, request: HttpRequest, parameters: ReadPar
     parameters,
     ...catalogHealthServeOptions,
     cacheable: true,
-    list: { write: serviceTagsJson, brackets: "{}" },
+    list: { write: serviceTagsJson, nameOf: ({ service }) => service },
   });
 }
 
-/** `join` makes one flat string, where a template would keep its parts alive. */
-const serviceTagsJson = memoizeByRow(({ service, tags }: ResultItemOf<"services">) =>
-  [jsonString(service), jsonStrings(tags)].join(":"),
-);
+const serviceTagsJson = memoizeByRow(({ tags }: ResultItemOf<"services">) => flattened(jsonStrings(tags)));
 
 function instances(
   context: ApiContext,
@@ -175,8 +181,9 @@ function node(context: ApiContext, request: HttpRequest, parameters: ReadParamet
   const { filter } = parameters;
   const seen = addressTranslationFor(context.agent, parameters);
   const parts = (result: NodeServices): JsonTextParts => {
-    const shown = { node: seen.node(result.node), services: result.services.map(seen.service) };
-    return layout === "map" ? nodeMap(shown) : nodeList(shown, filter !== "");
+    const shown = result.services.map(seen.service);
+    const Services = layout === "map" ? serviceMap(shown) : serviceList(shown, filter !== "");
+    return jsonObjectParts(Object.entries({ Node: nodeJson(seen.node(result.node)), Services }));
   };
   return serveShared<"nodeServices">(context, request, {
     query: { kind: "nodeServices", node: name, filter, ...(layout === "list" && readMergeCentralConfig(request)) },
@@ -193,16 +200,15 @@ function node(context: ApiContext, request: HttpRequest, parameters: ReadParamet
 type NodeServices = NonNullable<QueryResults["nodeServices"]>;
 const absent = { map: "null", list: jsonObject({ Node: "null", Services: "null" }) } as const;
 
-function nodeMap({ node, services }: NodeServices): JsonTextParts {
+function serviceMap(services: readonly ServiceRecord[]): JsonField {
   // Go writes the keys of a map in byte order. The services are ordered by their IDs without case.
-  const sorted = [...services].sort((left, right) => compareAsUtf8(left.id, right.id));
-  return nodeServicesJsonParts(node, sorted);
+  const sorted = services.toSorted((left, right) => compareAsUtf8(left.id, right.id));
+  return longField(sorted, { write: nodeServiceJson, nameOf: ({ id }) => id });
 }
 
 /** Consul answers with null if the node has no services, and with [] if the filter matches none. */
-function nodeList({ node, services }: NodeServices, filtered: boolean): JsonTextParts {
-  if (services.length === 0 && !filtered) return [jsonObject({ Node: nodeJson(node), Services: "null" })];
-  return nodeServiceListJsonParts(node, services);
+function serviceList(services: readonly ServiceRecord[], isFiltered: boolean): JsonField {
+  return services.length === 0 && !isFiltered ? "null" : longField(services, { write: nodeServiceJson });
 }
 
 async function register(context: ApiContext, request: HttpRequest): Promise<HttpReply> {

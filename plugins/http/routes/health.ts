@@ -1,10 +1,10 @@
 /** /v1/health/: checks, and instances of services with their checks. */
 
-import type { JsonListEncoding } from "../../../core/formats/go/json-write.ts";
+import { flattened, type JsonListEncoding } from "../../../core/formats/go/json-write.ts";
 import { parseBool } from "../../../core/formats/go/numbers.ts";
 import { memoizeByRow } from "../../../core/state/catalog/model/memoize-by-row.ts";
 import type { QueryOf, ResultItemOf } from "../../../core/state/catalog/model/queries.ts";
-import type { CheckRecord, CheckServiceNode } from "../../../core/state/catalog/model/records.ts";
+import type { CheckServiceNode } from "../../../core/state/catalog/model/records.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { type ReadParameters, readParametersRefusingNs } from "../query.ts";
@@ -67,14 +67,12 @@ export function healthRoutes(context: ApiContext): readonly Route[] {
   ];
 }
 
-const plainCheck = (check: CheckRecord): string => checkJson(check);
-
 function checks(context: ApiContext, request: HttpRequest, parameters: ReadParameters, query: QueryOf<Kind>): Promise<HttpReply> {
   return serveShared<Kind>(context, request, {
     query,
     parameters,
     ...catalogHealthServeOptions,
-    list: { write: plainCheck } as JsonListEncoding<ResultItemOf<Kind>>,
+    list: { write: checkJson } as JsonListEncoding<ResultItemOf<Kind>>,
   });
 }
 
@@ -96,7 +94,7 @@ function instances(
   });
 }
 
-const instanceJson = memoizeByRow<CheckServiceNode, string>(checkServiceNodeJson);
+const instanceJson = memoizeByRow((instance: CheckServiceNode) => flattened(checkServiceNodeJson(instance)));
 
 function readPassing(request: HttpRequest): boolean {
   if (!request.query.has("passing")) return false;

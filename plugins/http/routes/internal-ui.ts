@@ -10,7 +10,7 @@ import { type ApiContext, serveShared } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
 import { type ReadParameters, readParametersRefusingNs } from "../query.ts";
 import { HttpError, jsonBody } from "../reply.ts";
-import { nodeInfoJson, nodeInfoJsonParts } from "../shapes.ts";
+import { nodeInfoJsonParts } from "../shapes.ts";
 import {
   buildRenderedReply,
   type IncrementalRenderer,
@@ -63,7 +63,7 @@ function node(context: ApiContext, request: HttpRequest, parameters: ReadParamet
     render: (found, meta, pretty) =>
       found === undefined
         ? withoutIndexHeaders(buildRenderedReply(404, emptyBytes, meta, undefined, []))
-        : buildRenderedReply(200, jsonBody(nodeInfoJson(found), pretty), meta, undefined),
+        : buildRenderedReply(200, jsonBody([...nodeInfoJsonParts(found)].join(""), pretty), meta, undefined),
     parts: nodeInfoJsonParts,
   });
 }

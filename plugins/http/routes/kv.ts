@@ -6,7 +6,6 @@ import { jsonArray, jsonString, jsonStrings } from "../../../core/formats/go/jso
 import { parseUint64 } from "../../../core/formats/go/numbers.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
 import type { KvOp } from "../../../core/state/catalog/model/commands.ts";
-import type { KvRecord } from "../../../core/state/catalog/model/records.ts";
 import { isDeletion } from "../../../core/state/catalog/tables/kv-history.ts";
 import { kvVersionJson, kvVersionOrGapJson } from "../change-shapes.ts";
 import { type ApiContext, serveShared } from "../context.ts";
@@ -52,7 +51,7 @@ function get(context: ApiContext, request: HttpRequest, parameters: ReadParamete
     render(record, meta, pretty) {
       if (record === undefined) return buildRenderedReply(404, emptyBytes, meta, undefined, []);
       if (raw) return buildRenderedReply(200, record.value, meta, undefined, rawHeaders);
-      return buildRenderedReply(200, jsonBody(`[${kvJson(record)}]`, pretty), meta, undefined);
+      return buildRenderedReply(200, jsonBody(jsonArray([record], kvJson), pretty), meta, undefined);
     },
   });
 }
@@ -97,8 +96,6 @@ function versionOf(text: string): number {
   throw new HttpError(400, `Invalid version ${goQuote(text)}: expected one of the numbers that ?history lists`);
 }
 
-const kvWithValue = (record: KvRecord): string => kvJson(record);
-
 function list(context: ApiContext, request: HttpRequest, parameters: ReadParameters): Promise<HttpReply> {
   return serveShared<"kvList">(context, request, {
     query: { kind: "kvList", prefix: request.rest },
@@ -106,9 +103,9 @@ function list(context: ApiContext, request: HttpRequest, parameters: ReadParamet
     ...kvRead,
     render(records, meta, pretty) {
       if (records.length === 0) return buildRenderedReply(404, emptyBytes, meta, undefined, []);
-      return buildRenderedReply(200, jsonBody(jsonArray(records, kvWithValue), pretty), meta, undefined);
+      return buildRenderedReply(200, jsonBody(jsonArray(records, kvJson), pretty), meta, undefined);
     },
-    list: { write: kvWithValue },
+    list: { write: kvJson },
   });
 }
 

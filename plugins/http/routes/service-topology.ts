@@ -7,7 +7,7 @@
 
 import { isObject } from "../../../core/base/objects/json.ts";
 import type { Json, JsonObject } from "../../../core/base/types/json.ts";
-import { type JsonTextParts, jsonInInsertionOrder, jsonListFieldParts } from "../../../core/formats/go/json-write.ts";
+import { type JsonTextParts, jsonInInsertionOrder, jsonObjectParts, longField } from "../../../core/formats/go/json-write.ts";
 import type { ReadOptions, StoreApi } from "../../../core/interfaces/api/store.ts";
 import { rowsBetweenPauses, type Steps } from "../../../core/scheduling/limits/steps.ts";
 import type { CheckServiceNode, ServiceRecord } from "../../../core/state/catalog/model/records.ts";
@@ -63,10 +63,14 @@ export async function readTopologyInput(
 
 export function* serviceTopology(dump: Iterable<CheckServiceNode | undefined>, input: TopologyInput): Steps<JsonTextParts> {
   const { instances, up, down } = yield* findUpstreamsAndDownstreams(dump, input);
-  return parts(input.protocol, {
-    up: yield* entries(instances, up, input.datacenter),
-    down: yield* entries(instances, down, input.datacenter),
-  });
+  const fields = {
+    Protocol: jsonInInsertionOrder(input.protocol),
+    TransparentProxy: "false",
+    Upstreams: longField(yield* entries(instances, up, input.datacenter), { write: String }),
+    Downstreams: longField(yield* entries(instances, down, input.datacenter), { write: String }),
+    FilteredByACLs: "false",
+  };
+  return jsonObjectParts(Object.entries(fields));
 }
 
 export interface UpstreamsAndDownstreams {
@@ -214,13 +218,4 @@ class Health {
   of(name: string): Map<string, number> {
     return this.#counts.get(name) ?? new Map();
   }
-}
-
-function* parts(protocol: Json, { up, down }: Readonly<Record<"up" | "down", readonly string[]>>): JsonTextParts {
-  const head = yield* jsonListFieldParts(
-    `{"Protocol":${jsonInInsertionOrder(protocol)},"TransparentProxy":false,"Upstreams":[`,
-    up,
-    String,
-  );
-  yield `${yield* jsonListFieldParts(`${head}],"Downstreams":[`, down, String)}],"FilteredByACLs":false}`;
 }

@@ -5,7 +5,7 @@ import type { Millis } from "../../../core/base/types/ids.ts";
 import { millisOfNanoseconds, parseDuration } from "../../../core/formats/go/duration.ts";
 import { JsonError } from "../../../core/formats/go/json.ts";
 import { customUnmarshaler, type DecodedFields, struct } from "../../../core/formats/go/json-decode.ts";
-import { jsonInInsertionOrder } from "../../../core/formats/go/json-write.ts";
+import { jsonArray, jsonInInsertionOrder } from "../../../core/formats/go/json-write.ts";
 import { jsonReader } from "../../../core/formats/schema/read.ts";
 import { uuid } from "../../../core/ports/crypto.ts";
 import type { NewSession } from "../../../core/state/catalog/model/commands.ts";
@@ -40,12 +40,7 @@ export function sessionRoutes(context: ApiContext): readonly Route[] {
           parameters,
           query: { kind: "session", id },
           render: (session, meta, pretty) =>
-            buildRenderedReply(
-              200,
-              jsonBody(session === undefined ? "[]" : `[${sessionJson(session)}]`, pretty),
-              meta,
-              undefined,
-            ),
+            buildRenderedReply(200, jsonBody(jsonArray(session ? [session] : [], sessionJson), pretty), meta, undefined),
         });
       },
     },
@@ -170,5 +165,5 @@ async function renew(context: ApiContext, request: HttpRequest): Promise<HttpRep
   const id = requirePathSuffix(request, "Missing session");
   const session = await agent.store.renewSession(id, parseWriteOptions(request, agent));
   if (session === undefined) throw new HttpError(404, `Session id '${id}' not found`);
-  return jsonReply(`[${sessionJson(session)}]`, isPretty(request, agent));
+  return jsonReply(jsonArray([session], sessionJson), isPretty(request, agent));
 }

@@ -1,10 +1,9 @@
 /** Reports how long checks have had their status, their runs, and outages of removed services. */
 
-import { compareAsUtf8 } from "../../../core/base/bytes.ts";
 import { rejected } from "../../../core/base/errors/errors.ts";
 import type { EpochMillis, Millis } from "../../../core/base/types/ids.ts";
 import { formatDuration } from "../../../core/formats/go/duration.ts";
-import { jsonInInsertionOrder, jsonString } from "../../../core/formats/go/json-write.ts";
+import { jsonInInsertionOrder, jsonMap } from "../../../core/formats/go/json-write.ts";
 import type { CheckRunReport } from "../../../core/interfaces/api/local.ts";
 import type { Caller } from "../../../core/state/acl/acl.ts";
 import type { CheckStatusSince } from "../../../core/state/catalog/model/records.ts";
@@ -37,13 +36,15 @@ export function checkHistoryRoutes(context: ApiContext): readonly Route[] {
     agent.acl.demand(caller, permissionForLocalCheck(agent, action, id));
     return id;
   };
-  const seenBy = (caller: Caller): string[] => [...agent.local.checks.keys()].filter((id) => canReadCheck(agent, caller, id));
-  const entry = (id: string): string => `${jsonString(id)}:${checkRunsJson(agent.local.checkRuns(id))}`;
+  const allRuns = (caller: Caller): string => {
+    const ids = [...agent.local.checks.keys()].filter((id) => canReadCheck(agent, caller, id));
+    return jsonMap(Object.fromEntries(ids.map((id) => [id, agent.local.checkRuns(id)])), checkRunsJson);
+  };
   return [
     { path: "/v1/health/since", methods: ["GET"], needs: "store", handle: (request) => since(context, request) },
     { path: "/v1/health/outages", methods: ["GET"], needs: "store", handle: (request) => outages(context, request) },
     { path: "/v1/health/outage/", methods: ["DELETE"], needs: "store", handle: (request) => dismissOutage(context, request) },
-    own("GET", "runs", (_request, caller) => `{${seenBy(caller).sort(compareAsUtf8).map(entry).join(",")}}`),
+    own("GET", "runs", (_request, caller) => allRuns(caller)),
     own("GET", "runs/", (request, caller) => checkRunsJson(agent.local.checkRuns(idIn(request, caller, "read")))),
     own("PUT", "run/", async (request, caller) => checkRunsJson(await agent.local.runCheck(idIn(request, caller, "write")))),
   ];

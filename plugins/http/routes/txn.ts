@@ -13,16 +13,13 @@ import {
   struct,
   uint64,
 } from "../../../core/formats/go/json-decode.ts";
-import {
-  indentJson,
-  jsonArray,
-  jsonArrayPieces,
-  jsonInInsertionOrder,
-  jsonObject,
-  jsonString,
-} from "../../../core/formats/go/json-write.ts";
+import { indentJson, jsonArrayPieces, jsonString } from "../../../core/formats/go/json-write.ts";
 import { jsonReader } from "../../../core/formats/schema/read.ts";
+import { int, list, nullIfEmpty, text } from "../../../core/formats/schema/schema.ts";
+import { defineRecord, embedded, field, shapeVariant, table } from "../../../core/formats/schema/table.ts";
+import { jsonWriter } from "../../../core/formats/schema/write-json.ts";
 import type { ReadMeta, SharedRead } from "../../../core/interfaces/api/store.ts";
+import { queryMetaJsonShape } from "../../../core/interfaces/endpoints/wire/query-options.ts";
 import { txnErrorCode } from "../../../core/interfaces/operations/audit.ts";
 import { encodeUnlessLarge, type HeldResult, readAsStream } from "../../../core/interfaces/operations/large-results.ts";
 import { readCacheKey } from "../../../core/interfaces/operations/read-key.ts";
@@ -54,7 +51,7 @@ import { largeReply } from "../large-reply.ts";
 import { logTooLarge } from "../log.ts";
 import { isPretty, parseWriteOptions, readParameters } from "../query.ts";
 import { HttpError, jsonBody, jsonHeaders, jsonReply } from "../reply.ts";
-import { txnResultJson } from "../shapes.ts";
+import { txnResultJson, txnResultShape } from "../shapes.ts";
 import { concatInTurns, leaderHeaders } from "../shared.ts";
 import { refuseNewRestrictedKeys } from "./kv-names.ts";
 
@@ -92,7 +89,7 @@ async function transact(context: ApiContext, request: HttpRequest): Promise<Http
   if (result.kind === "rejected") throw rejected(result.message);
   if (result.kind !== "txn") throw rejected("the transaction returned no result");
   if (result.isCut === true) throw rejected(truncatedResultsMessage);
-  return jsonReply(outcomeJson(result, undefined), pretty, result.errors.length > 0 ? 409 : 200);
+  return jsonReply(writeOutcomeJson(result), pretty, result.errors.length > 0 ? 409 : 200);
 }
 
 /** Trees may be large, so they are read and rendered in turns. */
@@ -171,22 +168,18 @@ interface Outcome {
   readonly errors: readonly { readonly opIndex: number; readonly what: string }[];
 }
 
-function outcomeJson({ results, errors }: Outcome, meta: ReadMeta | undefined): string {
-  const hasFailed = errors.length > 0;
-  const failures = errors.map(({ opIndex, what }) => ({ OpIndex: opIndex, What: what }));
-  const outcome = {
-    Results: hasFailed ? "null" : jsonArray(results, txnResultJson),
-    Errors: hasFailed ? jsonInInsertionOrder(failures) : "null",
-  };
-  if (meta === undefined) return jsonObject(outcome);
+const resultsUnlessFailed = ({ results, errors }: Outcome) => (errors.length > 0 ? null : results);
+const failureShape = defineRecord("structs.TxnError", { opIndex: field("OpIndex", int), what: field("What", text) });
+const outcomeShape = table<Outcome>("structs.TxnResponse", {
+  results: field("Results", { ...list(txnResultShape), get: resultsUnlessFailed }),
+  errors: field("Errors", nullIfEmpty(list(failureShape))),
+});
+const metaShape = shapeVariant(queryMetaJsonShape, { NotModified: null, Backend: null, ResultsFilteredByACLs: null });
+const writeOutcomeJson = jsonWriter(outcomeShape);
+const readOutcomeJson = jsonWriter(defineRecord("", { outcome: embedded(outcomeShape), meta: embedded(metaShape) }));
 
-  return jsonObject({
-    ...outcome,
-    Index: "0",
-    LastContact: String(Math.trunc(meta.lastContact)),
-    KnownLeader: String(meta.knownLeader),
-    ConsistencyLevel: jsonString(""),
-  });
+function outcomeJson(outcome: Outcome, { lastContact, knownLeader }: ReadMeta): string {
+  return readOutcomeJson({ outcome, meta: { index: 0, lastContact: Math.trunc(lastContact), knownLeader, consistency: "" } });
 }
 
 async function readOps(context: ApiContext, request: HttpRequest): Promise<readonly TxnOp[]> {

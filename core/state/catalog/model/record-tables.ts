@@ -9,6 +9,7 @@ import { millisOfNanoseconds } from "../../../formats/go/duration.ts";
 import {
   addedAfterConsul18,
   anything,
+  bytes,
   choice,
   duration,
   flag,
@@ -17,6 +18,7 @@ import {
   map,
   millis,
   pointer,
+  rare,
   type Shape,
   type ShapeOf,
   struct,
@@ -24,6 +26,7 @@ import {
   text,
   time,
   uint,
+  uint64,
   undefinedIfEmpty,
   unfilterable,
 } from "../../../formats/schema/schema.ts";
@@ -184,6 +187,21 @@ export const sessionRecordShape = table<SessionRecord>("structs.Session", {
   checks: omitEmpty("Checks", undefinedIfEmpty(pointer(texts))),
   isEnding: internalColumn(undefinedIfEmpty(flag)),
   ...indexColumns,
+});
+
+export const kvRecordShape = defineRecord("structs.DirEntry", {
+  lockIndex: field("LockIndex", uint),
+  key: field("Key", text),
+  /** Up to 2^64 - 1. A value beyond 2^53 is a bigint. */
+  flags: field("Flags", uint64),
+  value: field("Value", bytes),
+  /** The session that holds the lock; undefined when the key is unlocked. */
+  session: omitEmpty("Session", undefinedIfEmpty(text)),
+  ...indexColumns,
+  /** When it was written. 0 or absent if unknown: Consul's wire and archives have no such field. */
+  time: internalColumn(rare(time)),
+  /** The description of the token that wrote it, or else its accessor. Absent without ACLs. */
+  author: internalColumn(rare(text)),
 });
 
 const float: Shape = { kind: "float32" };

@@ -4,11 +4,11 @@
  * change replaces them.
  */
 
-import type { Bytes } from "../../../base/bytes.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../../base/types/ids.ts";
 import type { JsonObject, StringMap } from "../../../base/types/json.ts";
 import type { ValueOf } from "../../../formats/schema/schema.ts";
 import type { autopilotShape } from "./autopilot-shape.ts";
+import type { kvRecordShape } from "./record-tables.ts";
 
 export interface Indexed {
   readonly createIndex: LogIndex;
@@ -130,19 +130,7 @@ export interface CheckRecord extends CheckFields, Indexed {
 
 export type CheckStatusSince = Pick<CheckRecord, "node" | "checkId" | "serviceId" | "serviceName" | "status" | "since">;
 
-export interface KvRecord extends Indexed {
-  readonly key: string;
-  readonly value: Bytes;
-  /** Up to 2^64 - 1. A value beyond 2^53 is a bigint. */
-  readonly flags: number | bigint;
-  readonly lockIndex: number;
-  /** The session that holds the lock; undefined when the key is unlocked. */
-  readonly session: string | undefined;
-  /** When it was written. 0 or absent if unknown: Consul's wire and archives have no such field. */
-  readonly time?: LeaderTime;
-  /** The description of the token that wrote it, or else its accessor. Absent without ACLs. */
-  readonly author?: string;
-}
+export type KvRecord = ValueOf<typeof kvRecordShape>;
 
 export interface SessionRecord extends Indexed {
   readonly id: string;
