@@ -4,7 +4,7 @@
  * to stringify them costs half the time of a large catalog reply.
  */
 
-import { type Bytes, compareBytes, toBase64, utf8 } from "../../base/bytes.ts";
+import { type Bytes, compareAsUtf8, compareBytes, toBase64, utf8 } from "../../base/bytes.ts";
 import { isObject } from "../../base/objects/json.ts";
 import type { ExactJson, StringMap } from "../../base/types/json.ts";
 import { toWellFormed } from "./text.ts";
@@ -14,8 +14,12 @@ const escapes = /["\\<>&\u0000-\u001f\u2028\u2029]/g;
 
 /** A JSON string with its quotes. */
 export function jsonString(text: string): string {
-  if (!needsEscape.test(text)) return `"${text}"`;
-  return `"${toWellFormed(text).replace(escapes, escaped)}"`;
+  return `"${escapeJson(text)}"`;
+}
+
+/** A JSON string without its quotes. */
+export function escapeJson(text: string): string {
+  return needsEscape.test(text) ? toWellFormed(text).replace(escapes, escaped) : text;
 }
 
 function escaped(character: string): string {
@@ -234,13 +238,18 @@ function jsonFields<Value>(
   keys: readonly string[],
   write: (value: Value) => string,
 ): string {
-  let out = "{";
-  for (const key of keys) out += `${out === "{" ? "" : ","}${jsonString(key)}:${write(map[key] as Value)}`;
+  if (keys.length === 0) return "{}";
+
+  let out = "";
+  for (const key of keys) out += `${out === "" ? '{"' : ',"'}${escapeJson(key)}":${write(map[key] as Value)}`;
   return `${out}}`;
 }
 
 /** In place, in the order of their UTF-8 bytes, which is Go's order of strings. */
 export function sortByBytes(keys: string[]): void {
+  // Most maps are short and in order, and even then a sort allocates several hundred bytes.
+  if (keys.every((key, at) => at === 0 || compareAsUtf8(keys[at - 1] as string, key) < 0)) return;
+
   // UTF-16 order differs from that of UTF-8 only when surrogates are present.
   keys.sort();
   if (keys.some((key) => /[\ud800-\udfff]/.test(key))) keys.sort((left, right) => compareBytes(utf8(left), utf8(right)));

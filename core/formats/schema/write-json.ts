@@ -4,6 +4,8 @@ import { isObject, isZeroValue } from "../../base/objects/json.ts";
 import type { Json } from "../../base/types/json.ts";
 import { formatDuration } from "../go/duration.ts";
 import {
+  escapeJson,
+  flattened,
   type JsonField,
   type JsonTextParts,
   jsonArray,
@@ -15,33 +17,56 @@ import {
 } from "../go/json-write.ts";
 import { timeJson, zeroTime } from "../go/times.ts";
 import { type Shape, type StructShape, zeroOf } from "./schema.ts";
-import { type AnyRecord, fieldGetter, isEmptyField, type RecordShape, withConversion } from "./table.ts";
+import { type AnyRecord, isEmptyField, type RecordShape, withConversion } from "./table.ts";
+
+/**
+ * Each concatenation allocates, so a field takes at most two. For that, the punctuation that ends
+ * one field is part of the next field's label. These are the states between two fields.
+ */
+const atStart = 0;
+const afterValue = 1;
+const inString = 2;
+const separators = ["{", ",", '",'] as const;
+const endings = ["{}", "}", '"}'] as const;
 
 /** Call this once, and keep the function. */
 export function jsonWriter<Row>(struct: RecordShape<Row>): (row: Row) => string {
   const steps = fieldWriters(struct);
   return (row) => {
     let json = "";
+    let state: 0 | 1 | 2 = atStart;
     for (const step of steps) {
-      const value = (step.get(row as AnyRecord) ?? null) as Json;
+      const value = valueIn(row as AnyRecord, step);
       if (step.omitsEmpty && isEmptyField(step.shape, value)) continue;
-      json += json === "" ? step.first : step.next;
-      json += value === null ? step.absent : step.write(value);
+
+      if (value === null) {
+        json += step.labelsWithAbsent[state];
+        state = afterValue;
+      } else if (step.isPlainText && typeof value === "string") {
+        json += step.labelsWithQuote[state];
+        if (value !== "") json += escapeJson(value);
+        state = inString;
+      } else {
+        json += step.labels[state];
+        json += step.write(value);
+        state = afterValue;
+      }
     }
-    return json === "" ? "{}" : `${json}}`;
+    return json + endings[state];
   };
 }
 
 /** Like {@link jsonWriter}, for a record whose lists may be too long for one turn. */
 export function jsonPartsWriter<Row>(struct: RecordShape<Row>): (row: Row) => JsonTextParts {
   const steps = fieldWriters(struct).map((step) => ({
-    ...step,
+    step,
     writeItem: step.shape.kind === "list" ? valueWriter(step.shape.of) : undefined,
   }));
   return (row) => {
     const fields: [string, JsonField][] = [];
-    for (const { name, shape, get, write, writeItem, absent, omitsEmpty } of steps) {
-      const value = (get(row as AnyRecord) ?? null) as Json;
+    for (const { step, writeItem } of steps) {
+      const { name, shape, write, absent, omitsEmpty } = step;
+      const value = valueIn(row as AnyRecord, step);
       if (omitsEmpty && isEmptyField(shape, value)) continue;
 
       const hasItems = writeItem !== undefined && Array.isArray(value) && value.length > 0;
@@ -56,17 +81,26 @@ function fieldWriters({ fields }: StructShape) {
   return Object.entries(fields).map(([goName, shape]) => {
     const name = shape.jsonName ?? goName;
     const write = valueWriter(shape);
+    const absent = absentJson(shape, write);
+    const labelsWith = (rest: string) => separators.map((separator) => flattened(`${separator}"${name}":${rest}`));
     return {
       name,
       shape,
-      first: `{"${name}":`,
-      next: `,"${name}":`,
-      get: fieldGetter(shape, goName),
+      key: shape.key ?? goName,
+      get: shape.get as ((row: AnyRecord) => unknown) | undefined,
       write: withConversion(shape, write),
-      absent: absentJson(shape, write),
+      absent,
+      labels: labelsWith(""),
+      labelsWithQuote: labelsWith('"'),
+      labelsWithAbsent: labelsWith(absent),
+      isPlainText: shape.kind === "string" && shape.toJson === undefined && shape.convert === undefined,
       omitsEmpty: !shape.isAlwaysShown,
     };
   });
+}
+
+function valueIn(row: AnyRecord, { key, get }: ReturnType<typeof fieldWriters>[number]): Json {
+  return ((get === undefined ? row[key] : get(row)) ?? null) as Json;
 }
 
 function absentJson(shape: Shape, write: (value: Json) => string): string {
@@ -98,7 +132,7 @@ function valueWriter(shape: Shape): (value: Json) => string {
       if (shape.shownAs === "text") return (value) => jsonString(formatDuration(value as number));
       return (value) => nanoseconds(value as number);
     case "time":
-      return (value) => jsonString(timeJson(value as number));
+      return (value) => `"${timeJson(value as number)}"`;
     default:
       return jsonWithSortedKeys;
   }
