@@ -92,9 +92,13 @@ function exactParts({ namespace, name }: IntentionEnd): number {
 
 /** The sort order of every list of intentions. */
 export function byPrecedence(left: IntentionEnds, right: IntentionEnds): number {
-  const byName = (side: Side) =>
-    compareAsUtf8(left[side].namespace, right[side].namespace) || compareAsUtf8(left[side].name, right[side].name);
-  return precedenceOf(right) - precedenceOf(left) || byName("source") || byName("destination");
+  return (
+    precedenceOf(right) - precedenceOf(left) || byName(left.source, right.source) || byName(left.destination, right.destination)
+  );
+}
+
+function byName(left: IntentionEnd, right: IntentionEnd): number {
+  return compareAsUtf8(left.namespace, right.namespace) || compareAsUtf8(left.name, right.name);
 }
 
 /** "default/web => default/db (ID: …, Precedence: 9, Action: DENY)" */

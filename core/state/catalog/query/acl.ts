@@ -1,7 +1,7 @@
 /** Evaluates the queries of ACLs. The answers hold secrets and expired tokens. */
 
 import { unreachable } from "../../../base/errors/errors.ts";
-import { finish, type Steps } from "../../../scheduling/limits/steps.ts";
+import { finish, rowsBetweenPauses, type Steps } from "../../../scheduling/limits/steps.ts";
 import type {
   AclListQueryKind,
   AclQuery,
@@ -21,6 +21,8 @@ import { grantTopics, topics } from "../tables/watch.ts";
 const shortRecordsMax = 32;
 /** The IDs that are looked up in one turn. */
 const lookedUpMax = 4096;
+/** Among so few links, a search for duplicates costs less than a set. */
+const searchedLinksMax = 16;
 
 const ofPolicies = [topics.acl("policies")];
 const ofRoles = [topics.acl("roles"), ...ofPolicies];
@@ -171,12 +173,21 @@ function hasServiceIdentity({ serviceIdentities, templatedPolicies }: TokenRecor
   );
 }
 
-/** Pauses after each row, which may have a thousand links. */
-function* linkedRows<Row>(rows: readonly Row[], link: (row: Row) => Row, matches: (row: Row) => boolean): Steps<Row[]> {
+/** A row may have a thousand links, so each link counts as a row. */
+function* linkedRows<Row extends RoleRecord | TokenRecord>(
+  rows: readonly Row[],
+  link: (row: Row) => Row,
+  matches: (row: Row) => boolean,
+): Steps<Row[]> {
   const found: Row[] = [];
+  let work = 0;
   for (const row of rows) {
     const linked = link(row);
     if (matches(linked)) found.push(linked);
+
+    work += 1 + row.policies.length + ("roles" in row ? row.roles.length : 0);
+    if (work < rowsBetweenPauses) continue;
+    work = 0;
     yield;
   }
   return found;
@@ -193,20 +204,22 @@ function grantsOf(acl: AclTables, token: TokenRecord): TokenWithRolesAndPolicies
 }
 
 function linkedToken(acl: AclTables, token: TokenRecord): TokenRecord {
-  return {
-    ...token,
-    policies: targets(acl.policies, token.policies).map(linkTo),
-    roles: targets(acl.roles, token.roles).map(linkTo),
-  };
+  return { ...token, policies: currentLinks(acl.policies, token.policies), roles: currentLinks(acl.roles, token.roles) };
 }
 
 function linkedRole(acl: AclTables, role: RoleRecord): RoleRecord {
-  return { ...role, policies: targets(acl.policies, role.policies).map(linkTo) };
+  return { ...role, policies: currentLinks(acl.policies, role.policies) };
+}
+
+function currentLinks<Row extends PolicyOrRoleLink>(table: Table<Row, "name">, links: readonly PolicyOrRoleLink[]) {
+  return links.length === 0 ? links : targets(table, links).map(linkTo);
 }
 
 /** The records that still exist, each once. */
 function targets<Row>(table: Table<Row, "name">, links: readonly PolicyOrRoleLink[]): readonly Row[] {
-  return [...new Set(links.flatMap(({ id }) => table.get(caseInsensitiveKey(id)) ?? []))];
+  const found = links.map(({ id }) => table.get(caseInsensitiveKey(id)));
+  if (found.length > searchedLinksMax) return [...new Set(found)].filter((row) => row !== undefined);
+  return found.filter((row, at): row is Row => row !== undefined && found.indexOf(row) === at);
 }
 
 function linkTo({ id, name }: PolicyOrRoleLink): PolicyOrRoleLink {

@@ -47,8 +47,9 @@ export function intentions(
   const { filter = "", isLegacy } = query;
   function* select(): Steps<QueryResults["intentions"]> {
     const matches = compileFilter(filter, intentionFields, filterBudget(tables.isFrozen));
-    const rows = yield* seenBy(isLegacy, tables.intentions.rows());
-    const shown = yield* filterInSteps(rows, (row) => resultFilter?.intention(row) !== false && matches?.(row) !== false);
+    let shown = yield* seenBy(isLegacy, tables.intentions.rows());
+    if (resultFilter !== undefined) shown = yield* filterInSteps(shown, (row) => resultFilter.intention(row));
+    if (matches !== undefined) shown = yield* filterInSteps(shown, matches);
     return yield* sortInSteps(shown, byPrecedence);
   }
   return evaluationForTopic(tables, topics.intentions, select());
