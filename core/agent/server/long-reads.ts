@@ -180,17 +180,16 @@ export class LargeReadQueue {
     try {
       let index: LogIndex = 0;
       let found = false;
-      const items = (function* () {
-        const all = long.items();
-        for (let next = all.next(); ; next = all.next()) {
-          if (next.done === true) {
-            index = next.value;
-            return;
-          }
-          found ||= next.value !== undefined;
-          yield next.value;
-        }
-      })();
+      const all = long.items();
+      // A generator would allocate for each row that it passes on.
+      const items = Iterator.from({
+        next() {
+          const next = all.next();
+          if (next.done === true) index = next.value ?? index;
+          else found ||= next.value !== undefined;
+          return next;
+        },
+      });
       const meta = (): ReadMeta => withFilteredFlag(long.isFiltered?.(), this.#options.meta(index));
       const rendered = await inTurns(clock, renderInSteps(request, items, meta), () => this.#requireWaiter(job));
       const state = { current: !woken.changed, fresh: !job.follower.changed };
@@ -237,7 +236,7 @@ export class LargeReadQueue {
 }
 
 /** An answer without items is rendered as a short one, so it does not reveal that it hides many. */
-function* renderInSteps(request: Job["request"], items: Generator<unknown, void>, meta: () => ReadMeta): Steps<object> {
+function* renderInSteps(request: Job["request"], items: IteratorObject<unknown>, meta: () => ReadMeta): Steps<object> {
   let first = items.next();
   for (; first.done !== true && first.value === undefined; first = items.next()) yield;
   if (first.done === true) return request.render(resultFromItems(request.query.kind, []), meta());

@@ -152,11 +152,15 @@ export class OrderedMap<Value> {
    * Like {@link scan}, for readers that continue later. Use it on a clone, because the map must not
    * change meanwhile.
    */
-  *entriesOf(prefix: string): Generator<[string, Value]> {
-    for (const entry of this.#tree.entries(prefix)) {
-      if (!entry[0].startsWith(prefix)) return;
-      yield entry;
-    }
+  entriesOf(prefix: string): IterableIterator<[string, Value]> {
+    const entries = this.#tree.entries(prefix);
+    // A generator would allocate for each entry that it passes on.
+    return Iterator.from({
+      next(): IteratorResult<[string, Value]> {
+        const next = entries.next();
+        return next.done === true || next.value[0].startsWith(prefix) ? next : { done: true, value: undefined };
+      },
+    });
   }
 }
 

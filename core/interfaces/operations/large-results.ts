@@ -48,17 +48,21 @@ export function* encodeUnlessLarge<Item, Result>(
   encode: (items: Iterable<Item | undefined>, out: Bytes[]) => Steps<Result>,
 ): Steps<Result | undefined> {
   const out: Bytes[] = [];
+  const remaining = Iterator.from(items);
+  const steps = encode(remaining, out);
   let bytes = 0;
   let counted = 0;
-  function* wanted(): Generator<Item | undefined> {
-    for (const item of items) {
-      for (; counted < out.length; counted++) bytes += (out[counted] as Bytes).length;
-      if (bytes > heldResponseBytesMax) counted = out.length = 0;
-      yield bytes > heldResponseBytesMax ? undefined : item;
-    }
+  while (bytes <= heldResponseBytesMax) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+
+    for (; counted < out.length; counted++) bytes += (out[counted] as Bytes).length;
+    yield;
   }
-  const result = yield* encode(wanted(), out);
-  return bytes > heldResponseBytesMax ? undefined : result;
+
+  out.length = 0;
+  for (const _ of remaining) yield;
+  return undefined;
 }
 
 /** Encodes items in turns, and only as fast as the consumer reads the chunks. */
