@@ -47,6 +47,8 @@ export interface FieldOptions {
   readonly isSentOnlyIfSet?: true;
   /** A record lacks the property unless it is set, which saves memory. */
   readonly isRare?: boolean;
+  /** Readers always set the property, but code that builds a record may leave it out. */
+  readonly isOmissible?: true;
   /** The responses of Consul 1.8 lack the field, so OpenAPI does not require it. */
   readonly isMissingInConsul18?: true;
   /** Filter expressions cannot select the field. */
@@ -127,6 +129,10 @@ export function addedAfterConsul18<Value>(shape: ShapeOf<Value>): ShapeOf<Value>
 export function rare<Value>(shape: ShapeOf<Value>): ShapeOf<Value> & { readonly isRare: true } {
   return { ...shape, isOptional: true, isRare: true };
 }
+/** Optional in the record's type, but present in each record that was read. */
+export function omissible<Value>(shape: ShapeOf<Value>): ShapeOf<Value | undefined> & { readonly isOmissible: true } {
+  return { ...shape, isRare: false, isOmissible: true };
+}
 /** For a field that JSON and the wire have even if it is empty. */
 export const missingInConsul18 = <Of extends Shape>(shape: Of): Of => ({ ...shape, isMissingInConsul18: true });
 export const unfilterable = <Value>(shape: ShapeOf<Value>): ShapeOf<Value> => ({ ...shape, isUnfiltered: true });
@@ -139,7 +145,7 @@ export const tested = <Value>(expected: string, test: (value: unknown) => boolea
   expected,
 });
 /** `choices` are separated by spaces. */
-export const choice = (choices: string): Shape => ({ ...text, choices: choices.split(/\s+/) });
+export const choice = <Value = string>(choices: string): ShapeOf<Value> => ({ kind: "string", choices: choices.split(/\s+/) });
 export const oneOf = (alternatives: Fields, others: Fields = {}): StructShape => ({
   ...struct({ ...alternatives, ...others }),
   alternatives: Object.keys(alternatives),

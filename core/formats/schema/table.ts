@@ -22,14 +22,14 @@ export type Columns<Row> = { readonly [Key in keyof Row]-?: Column };
 /** Like {@link Columns}, for a record that needs no names from Consul. */
 export type Shapes<Row> = { readonly [Key in keyof Row]-?: Shape };
 
-type RareColumn = Column<Shape & { readonly isRare: true }>;
+type OptionalColumn = Column<Shape & { readonly isRare: true }> | Column<Shape & { readonly isOmissible: true }>;
 type ComputedColumn = Column<Shape & { readonly isComputed: true }>;
 
 /** The record that has a property for each column that is not computed. */
 export type RowOf<Of extends AnyColumns> = {
-  readonly [Key in keyof Of as Of[Key] extends RareColumn | ComputedColumn ? never : Key]: ValueOf<Of[Key][1]>;
+  readonly [Key in keyof Of as Of[Key] extends OptionalColumn | ComputedColumn ? never : Key]: ValueOf<Of[Key][1]>;
 } & {
-  readonly [Key in keyof Of as Of[Key] extends RareColumn ? Key : never]?: ValueOf<Of[Key][1]>;
+  readonly [Key in keyof Of as Of[Key] extends OptionalColumn ? Key : never]?: ValueOf<Of[Key][1]>;
 };
 
 /** A table that carries the type of its records, which `ValueOf` extracts. */
