@@ -1,7 +1,8 @@
 /** Checks the types in a record that comes from outside, such as a row of a snapshot. */
 import { unreachable } from "../../base/errors/errors.ts";
 import { isUint64 } from "../../base/id-checks.ts";
-import { type Shape, type StructShape, snakeCase } from "./schema.ts";
+import type { JsonObject } from "../../base/types/json.ts";
+import { anything, type Shape, type ShapeOf, type StructShape, snakeCase, tested } from "./schema.ts";
 import type { AnyRecord } from "./table.ts";
 
 /** The last millisecond of the year 9999, where RFC 3339 ends. */
@@ -10,6 +11,9 @@ const timeMax = 253_402_300_799_999;
 export function isRecord(value: unknown): value is AnyRecord {
   return typeof value === "object" && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array);
 }
+
+/** Free-form data, which is `map[string]interface{}` in Go. Any object is valid. */
+export const freeForm: ShapeOf<JsonObject> = { kind: "map", of: anything, storedAs: tested("an object", isRecord) };
 
 /** Returns the first property that has a wrong type. */
 export function invalidProperty({ fields, properties = fields }: StructShape, row: AnyRecord): string | undefined {

@@ -3,21 +3,15 @@
 import { messageOf, rejected } from "../../base/errors/errors.ts";
 import { isDeeperThan } from "../../base/objects/json.ts";
 import type { Millis } from "../../base/types/ids.ts";
-import type { Json, JsonObject, StringMap } from "../../base/types/json.ts";
+import type { Json, JsonObject } from "../../base/types/json.ts";
 import { formatDuration, parseDuration } from "../../formats/go/duration.ts";
 import { goQuote } from "../../formats/go/text.ts";
+import type { RowOf } from "../../formats/schema/table.ts";
 import type { KeyKind } from "../../ports/certificates.ts";
 import { freeFormDepthMax } from "../../scheduling/limits/work-limits.ts";
+import type { caConfigurationColumns } from "./ca-columns.ts";
 
-export interface CaConfiguration {
-  readonly provider: string;
-  /** As given, unknown keys included. It may hold a private key. */
-  readonly config: JsonObject;
-  /** Belongs to the provider. A change must leave it out, or repeat it. */
-  readonly state?: StringMap | undefined;
-  /** Allows a new root that the old one does not sign. */
-  readonly isForced: boolean;
-}
+export type CaConfiguration = RowOf<typeof caConfigurationColumns>;
 
 export interface ParsedCaSettings {
   readonly leafTtl: Millis;

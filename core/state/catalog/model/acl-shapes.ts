@@ -27,8 +27,8 @@ import {
   type RowOf,
   shapeVariant,
 } from "../../../formats/schema/table.ts";
+import { freeForm } from "../../../formats/schema/validate.ts";
 import { indexColumns } from "./index-columns.ts";
-import { freeForm } from "./record-tables.ts";
 
 /** Consul's times have nanoseconds, and these records keep whole milliseconds. */
 const wholeTime: ShapeOf<EpochMillis> = { ...time, finish: (given?: EpochMillis) => given && Math.floor(given) };

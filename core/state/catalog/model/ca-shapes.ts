@@ -1,25 +1,11 @@
 /** The tables of the CA. Their JSON, msgpack, validation and OpenAPI follow from these. */
 
 import { isUint64 } from "../../../base/id-checks.ts";
-import {
-  converted,
-  flag,
-  list,
-  map,
-  nullIfEmpty,
-  pointer,
-  tested,
-  text,
-  time,
-  uint,
-  uint64,
-} from "../../../formats/schema/schema.ts";
-import { defineRecord, embedded, field, table } from "../../../formats/schema/table.ts";
+import { converted, list, nullIfEmpty, tested, text, time, uint, uint64 } from "../../../formats/schema/schema.ts";
+import { defineRecord, embedded, field } from "../../../formats/schema/table.ts";
 import { isValid } from "../../../formats/schema/validate.ts";
-import type { CaConfiguration } from "../../connect/ca-settings.ts";
+import { caConfigurationColumns } from "../../connect/ca-columns.ts";
 import { indexColumns } from "./index-columns.ts";
-import { freeForm } from "./record-tables.ts";
-import type { Indexed } from "./records.ts";
 
 /** A certificate may begin before 1970. */
 export const storedDate = tested(
@@ -60,10 +46,4 @@ export const caRootShape = defineRecord("structs.CARoot", {
 });
 
 /** It has no name in Go's errors, because Consul decodes it into a struct without one. */
-export const caConfigurationShape = table<CaConfiguration & Indexed>("", {
-  provider: field("Provider", text),
-  config: field("Config", freeForm),
-  state: field("State", pointer(map(text))),
-  isForced: field("ForceWithoutCrossSigning", flag),
-  ...indexColumns,
-});
+export const caConfigurationShape = defineRecord("", { ...caConfigurationColumns, ...indexColumns });

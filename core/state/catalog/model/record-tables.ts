@@ -24,7 +24,6 @@ import {
   type Shape,
   type ShapeOf,
   struct,
-  tested,
   text,
   time,
   uint,
@@ -37,9 +36,6 @@ import { defineRecord, field, internalColumn, omit, omitEmpty, table } from "../
 import { isRecord } from "../../../formats/schema/validate.ts";
 import { proxyShape } from "../../connect/proxy-shape.ts";
 import { indexColumns } from "./index-columns.ts";
-
-/** Free-form data, which is `map[string]interface{}` in Go. */
-export const freeForm: ShapeOf<JsonObject> = { kind: "map", of: anything, storedAs: tested("an object", isRecord) };
 
 const texts = list(text);
 const textMap = pointer(map(text));
