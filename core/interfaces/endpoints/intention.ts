@@ -12,7 +12,6 @@ import { type ConnectCommandOf, type IntentionRecord, requireVisible } from "../
 import { checkMatchNameLimit } from "../../state/catalog/query/intentions.ts";
 import { defaultIntentionAction } from "../../state/config/acl.ts";
 import type { IntentionDraft } from "../../state/connect/intention-rules.ts";
-import { endsToWireFields } from "../../state/connect/intentions.ts";
 import {
   checkSourceType,
   deleteNotFoundError,
@@ -28,9 +27,10 @@ import { listResultCodec, type ReadMethod, readHandler, readHandlers } from "./d
 import { decodeFilter } from "./dispatch/selection.ts";
 import {
   decodeDraft,
+  decodeEnds,
   decodeIntention,
   decodeServiceName,
-  decodeSourceAndDestination,
+  encodeEnds,
   encodeIntention,
   encodeServiceName,
 } from "./wire/intention.ts";
@@ -39,10 +39,10 @@ import { decodeStructList, listOrNil, optionalStructField, structsField } from "
 const intention: ReadMethod<"intention"> = {
   method: "Intention.Get",
   kind: "intention",
-  encode: ({ id, between }) => ({ IntentionID: id, Exact: between ? endsToWireFields(between) : null }),
+  encode: ({ id, between }) => ({ IntentionID: id, Exact: between ? encodeEnds(between) : null }),
   decode(fields) {
     const exact = optionalStructField(fields, "Exact");
-    if (exact !== undefined) return { kind: "intention", id: "", between: decodeSourceAndDestination(exact) };
+    if (exact !== undefined) return { kind: "intention", id: "", between: decodeEnds(exact) };
     const id = fields.text("IntentionID");
     const error = validateIntentionId(id);
     if (error !== undefined) throw rejected(error);
@@ -105,12 +105,12 @@ const intentionMatch: ReadMethod<"intentionMatch"> = {
 const intentionCheck: ReadMethod<"intentionCheck"> = {
   method: "Intention.Check",
   kind: "intentionCheck",
-  encode: (query) => ({ Check: endsToWireFields(query) }),
+  encode: (query) => ({ Check: encodeEnds(query) }),
   decode(fields) {
     const check = optionalStructField(fields, "Check");
     if (check === undefined) throw rejected("Check must be specified on args");
     checkSourceType(check.text("SourceType"));
-    return { kind: "intentionCheck", ...decodeSourceAndDestination(check), defaultAction: "deny" };
+    return { kind: "intentionCheck", ...decodeEnds(check), defaultAction: "deny" };
   },
   encodeResult: (isAllowed) => ({ Allowed: isAllowed }),
   decodeResult: (fields) => fields.flag("Allowed"),
@@ -138,7 +138,7 @@ type IntentionCommand = ConnectCommandOf<"intentionPut" | "intentionDelete" | "i
 
 export function intentionApplyCall(command: IntentionCommand): Call<CommandResult> {
   if (command.kind !== "intentionPut") {
-    const Intention = command.kind === "intentionDelete" ? { ID: command.id } : endsToWireFields(command);
+    const Intention = command.kind === "intentionDelete" ? { ID: command.id } : encodeEnds(command);
     return writeCall("Intention.Apply", { Op: "delete", Intention }, () => ({ kind: "conditional", isApplied: true }));
   }
   const { mode, intention } = command;

@@ -62,7 +62,7 @@ export type UpstreamDefaults = Texts<"Name" | "Peer" | "Protocol" | "EnvoyListen
 export type JwtRequirement = Optional<{ Providers: readonly Texts<"Name">[] }>;
 export type IntentionPermission = Optional<{ Action: string; HTTP: HttpMatch; JWT: JwtRequirement }>;
 /** Names that place a source outside this cluster. */
-export type RemoteSourceFields = Texts<"Peer" | "SamenessGroup" | "Partition">;
+type RemoteSourceFields = Texts<"Peer" | "SamenessGroup" | "Partition">;
 export type SourceIntention = RemoteSourceFields &
   Texts<"Name" | "Namespace" | "Action" | "Type" | "Description" | "LegacyID"> &
   Optional<Record<"Precedence" | "LegacyCreateTime" | "LegacyUpdateTime", number>> &

@@ -3,45 +3,19 @@
 import { compareAsUtf8, toBase64, toHex } from "../../base/bytes.ts";
 import { deepEqual } from "../../base/objects/deep-equal.ts";
 import { sameName } from "../../base/text/names.ts";
-import type { EpochMillis } from "../../base/types/ids.ts";
-import type { Json, StringMap } from "../../base/types/json.ts";
+import type { Json } from "../../base/types/json.ts";
 import { hashString } from "../../formats/go/hash-structure.ts";
 import { jsonWithSortedKeys } from "../../formats/go/json-write.ts";
-import type { IntentionPermission, JwtRequirement, RemoteSourceFields } from "./config-entries.ts";
+import type { RowOf } from "../../formats/schema/table.ts";
+import type { intentionColumns } from "./intention-columns.ts";
 
 /** Each part may be "*". */
-export interface IntentionEnd {
-  readonly namespace: string;
-  readonly name: string;
-  /** Set for a source in another cluster. It is never the same as a service of this one. */
-  readonly remote?: RemoteSourceFields;
-}
+export type IntentionEnd = Intention["source"];
 
 export type Side = "source" | "destination";
 export type IntentionEnds = Readonly<Record<Side, IntentionEnd>>;
 
-export interface Intention extends IntentionEnds {
-  /** A UUID, or "" if the intention was written by names or in an entry. Then it has no times. */
-  readonly id: string;
-  /** "deny" if there are permissions, because they cannot be enforced on an L4 connection. */
-  readonly action: "allow" | "deny";
-  /** Rules about HTTP requests, under Consul's key names. */
-  readonly permissions: readonly IntentionPermission[];
-  /** The JWT requirement of the config entry. */
-  readonly jwt?: JwtRequirement;
-  /** The index in the `Sources` of the config entry. */
-  readonly position?: number;
-  readonly description: string;
-  /** For an intention without an ID, this is the `Meta` of the config entry. */
-  readonly meta: StringMap;
-  /** Consul stores these two, and uses neither. */
-  readonly defaultAddress: string;
-  readonly defaultPort: number;
-  /** Base64. A secondary datacenter of Consul copies an intention when its hash has changed. */
-  readonly hash: string;
-  readonly created: EpochMillis;
-  readonly updated: EpochMillis;
-}
+export type Intention = RowOf<typeof intentionColumns>;
 
 export function createIntentionEnd(name: string, namespace = ""): IntentionEnd {
   return { namespace: namespace || "default", name };
@@ -146,33 +120,4 @@ export function toLegacyIntention<Row extends Intention>(row: Row): Row | undefi
   if (row.source.remote) return undefined;
   const seen = { ...row, id: storedOrDerivedId(row), action: connectionAction(row), permissions: [] };
   return { ...seen, hash: row.hash || contentHash(seen) };
-}
-
-/** The ends under Consul's names, as JSON and the wire have them. */
-export function endsToWireFields({ source, destination }: IntentionEnds): Readonly<Record<string, string>> {
-  return {
-    SourceNS: source.namespace,
-    SourceName: source.name,
-    DestinationNS: destination.namespace,
-    DestinationName: destination.name,
-    SourceType: "consul",
-    ...Object.fromEntries(Object.entries(source.remote ?? {}).map(([field, name]) => [`Source${field}`, name])),
-  };
-}
-
-/** The reverse of {@link endsToWireFields}. `text` returns "" for an absent field. */
-export function endsFromWireFields(text: (field: string) => string): IntentionEnds {
-  return {
-    source: sourceEndFromFields((field) => text(`Source${field === "Namespace" ? "NS" : field}`)),
-    destination: createIntentionEnd(text("DestinationName"), text("DestinationNS")),
-  };
-}
-
-/** `text` returns the fields of a source in an entry, and "" for an absent one. */
-export function sourceEndFromFields(text: (field: "Name" | "Namespace" | keyof RemoteSourceFields) => string): IntentionEnd {
-  const named = (["Peer", "SamenessGroup", "Partition"] as const).filter(
-    (field) => text(field) !== "" && (field !== "Partition" || text(field) !== "default"),
-  );
-  const end = createIntentionEnd(text("Name"), text("Namespace"));
-  return named.length === 0 ? end : { ...end, remote: Object.fromEntries(named.map((field) => [field, text(field)])) };
 }

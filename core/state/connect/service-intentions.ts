@@ -5,18 +5,15 @@
 
 import { withoutEmpty } from "../../base/objects/json.ts";
 import type { LogIndex } from "../../base/types/ids.ts";
+import { jsonReader } from "../../formats/schema/read.ts";
 import type { ConfigEntry, SourceIntention } from "./config-entries.ts";
-import {
-  contentHash,
-  createIntentionEnd,
-  type Intention,
-  type IntentionEnd,
-  precedenceOf,
-  sourceEndFromFields,
-} from "./intentions.ts";
+import { sourceShape } from "./intention-columns.ts";
+import { contentHash, createIntentionEnd, type Intention, type IntentionEnd, precedenceOf } from "./intentions.ts";
 
 export const intentionsKind = "service-intentions";
 export type IntentionsEntry = ConfigEntry<typeof intentionsKind>;
+
+const readSource = jsonReader(sourceShape({ prefix: "", namespaceField: "Namespace" }));
 
 type Indexes = Readonly<Record<"createIndex" | "modifyIndex", LogIndex>>;
 
@@ -26,7 +23,7 @@ export function intentionsFromEntry({ Name, Meta = {}, JWT, Sources = [] }: Inte
     const { LegacyID: id = "", Permissions: permissions = [] } = source;
     const row: Intention = {
       id,
-      source: sourceEndFromFields((field) => source[field] ?? ""),
+      source: readSource(source),
       destination: createIntentionEnd(Name),
       action: source.Action === "allow" && permissions.length === 0 ? "allow" : "deny",
       permissions,

@@ -2,16 +2,13 @@
 
 import type { Bytes } from "../../../core/base/bytes.ts";
 import type { ExactJson } from "../../../core/base/types/json.ts";
+import { parseJson } from "../../../core/formats/go/json.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
 import type { QueryParameters } from "../../../core/formats/go/url.ts";
-import {
-  endsFromWireFields,
-  type IntentionEnd,
-  type IntentionEnds,
-  parseEnd,
-  sameEnd,
-  sameEnds,
-} from "../../../core/state/connect/intentions.ts";
+import { recordReader } from "../../../core/formats/schema/read.ts";
+import { jsonWriter } from "../../../core/formats/schema/write-json.ts";
+import { intentionEndsShape } from "../../../core/state/connect/intention-columns.ts";
+import { type IntentionEnd, type IntentionEnds, parseEnd, sameEnd, sameEnds } from "../../../core/state/connect/intentions.ts";
 import { CommandError, orFail } from "../command.ts";
 import type { Api } from "./api.ts";
 import { fieldsOf } from "./fields.ts";
@@ -25,6 +22,14 @@ export interface ApiIntention extends IntentionEnds {
   readonly fields: Readonly<Record<string, ExactJson>>;
 }
 
+const readEnds = recordReader(intentionEndsShape, (_, name) => (text: (name: string) => string) => text(name));
+const endsJson = jsonWriter(intentionEndsShape);
+
+/** The ends as fields of a request's body. */
+export function endFields(ends: IntentionEnds): ApiIntention["fields"] {
+  return fieldsOf(parseJson(endsJson(ends)));
+}
+
 /** Keys may be in any case, as in the files that Consul's command reads. */
 export function intentionFrom(json: ExactJson): ApiIntention {
   const fields = fieldsOf(json);
@@ -32,7 +37,7 @@ export function intentionFrom(json: ExactJson): ApiIntention {
   const text = (name: string) => String(folded.get(name.toLowerCase()) ?? "");
   const count = [folded.get("permissions") ?? []].flat().length;
   const action = count === 0 ? text("Action") : `${count} permission${count === 1 ? "" : "s"}`;
-  return { ...endsFromWireFields(text), id: text("ID"), action, fields };
+  return { ...readEnds(text), id: text("ID"), action, fields };
 }
 
 export function intentionsFrom(json: ExactJson | undefined): readonly ApiIntention[] {

@@ -4,9 +4,9 @@ import { text, utf8 } from "../../../core/base/bytes.ts";
 import { jsonInInsertionOrder } from "../../../core/formats/go/json-write.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
 import type { ConfigEntry, IngressListener } from "../../../core/state/connect/config-entries.ts";
-import { endsToWireFields, type IntentionEnd, type IntentionEnds, parseEnd } from "../../../core/state/connect/intentions.ts";
+import { type IntentionEnd, type IntentionEnds, parseEnd } from "../../../core/state/connect/intentions.ts";
 import { type Api, ApiError, openOperatorApi, parseJsonBody } from "../api/api.ts";
-import { createIntention, findIntention, intentionEndpoint } from "../api/intentions.ts";
+import { createIntention, endFields, findIntention, intentionEndpoint } from "../api/intentions.ts";
 import { clientAndServerFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { textFlag } from "../flags.ts";
@@ -97,7 +97,7 @@ function replaced<Item>(items: readonly Item[], before: Item | undefined, after:
 async function allow(api: Api, ends: IntentionEnds): Promise<boolean> {
   const known = await orFail("Error looking up existing intention", findIntention(api, ends));
   if (known?.action === "allow") return false;
-  const body = utf8(jsonInInsertionOrder({ ...endsToWireFields(ends), SourceType: "consul", Action: "allow" }));
+  const body = utf8(jsonInInsertionOrder({ ...endFields(ends), Action: "allow" }));
   if (known === undefined) await orFail("Error creating intention", createIntention(api, ends, body));
   else await orFail("Error updating intention", api.put(...intentionEndpoint(known), body));
   return true;

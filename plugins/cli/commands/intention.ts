@@ -8,12 +8,13 @@ import type { EpochMillis } from "../../../core/base/types/ids.ts";
 import { parseJsonFile } from "../../../core/formats/go/json.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/formats/go/json-write.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
-import { endsToWireFields, parseEnd, precedenceOf, type Side } from "../../../core/state/connect/intentions.ts";
+import { parseEnd, precedenceOf, type Side } from "../../../core/state/connect/intentions.ts";
 import { openApi } from "../api/api.ts";
 import { fieldsOf } from "../api/fields.ts";
 import {
   type ApiIntention,
   createIntention,
+  endFields,
   endpointFromArguments,
   findIntention,
   intentionEndpoint,
@@ -113,7 +114,7 @@ function fromArguments({ flags, args }: CreateCall): ApiIntention {
     if (parsed === undefined) throw new CommandError(`Error: Invalid intention ${side}: give NAME, or default/default/NAME`);
     return parsed;
   };
-  const ends = endsToWireFields({ source: end("source", args[0]), destination: end("destination", args[1]) });
+  const ends = endFields({ source: end("source", args[0]), destination: end("destination", args[1]) });
   return intentionFrom({ ...ends, Action: flags.deny ? "deny" : "allow", Meta: flags.meta });
 }
 

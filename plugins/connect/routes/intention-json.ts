@@ -11,7 +11,6 @@ import type { IntentionPermission as RequestPermission } from "../../../core/sta
 import { decodeStruct } from "../../../core/state/connect/entry-decode.ts";
 import { l7IntentionShape } from "../../../core/state/connect/entry-schema.ts";
 import type { IntentionDraft } from "../../../core/state/connect/intention-rules.ts";
-import { endsFromWireFields } from "../../../core/state/connect/intentions.ts";
 import { asString, asStruct } from "../../http/bodies.ts";
 import { goTypeOfTable } from "../../http/registration/go-types.ts";
 import { HttpError } from "../../http/reply.ts";
@@ -42,10 +41,11 @@ export async function readIntentionBody(request: HttpRequest): Promise<Intention
   const bytes = await request.body(bodyBytesMax);
   try {
     const body = asStruct(decodeAs(intentionBodyGoType, parseLiteralJsonBody(bytes), { unknownFields: "refuse" })) ?? {};
-    const { id, action, ...plain } = readPlainDraft(body);
+    const { id, source, destination, action, ...plain } = readPlainDraft(body);
     return {
       id,
-      ...endsFromWireFields((name) => asString(body[name])),
+      source,
+      destination,
       sourceType: asString(body["SourceType"]),
       action,
       permissions: decodePermissions((body["Permissions"] ?? null) as Json),

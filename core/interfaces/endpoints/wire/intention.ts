@@ -9,14 +9,9 @@ import { intentionShape, plainDraftShape } from "../../../state/catalog/model/in
 import type { Indexed } from "../../../state/catalog/model/records.ts";
 import type { IntentionPermission, JwtRequirement } from "../../../state/connect/config-entries.ts";
 import { l7IntentionShape } from "../../../state/connect/entry-schema.ts";
+import { intentionEndsShape } from "../../../state/connect/intention-columns.ts";
 import type { IntentionDraft } from "../../../state/connect/intention-rules.ts";
-import {
-  createIntentionEnd,
-  endsFromWireFields,
-  type Intention,
-  type IntentionEnd,
-  type IntentionEnds,
-} from "../../../state/connect/intentions.ts";
+import { createIntentionEnd, type Intention, type IntentionEnd } from "../../../state/connect/intentions.ts";
 import { decodeWithShape, encodeWithShape } from "./config-entry.ts";
 import { wireReader, wireWriter } from "./record-codec.ts";
 import { type Struct, timeField } from "./values.ts";
@@ -27,6 +22,9 @@ const writePlainFields = wireWriter<Intention>(
   shapeVariant(intentionShape, { Permissions: null, JWT: null, CreatedAt: zeroAsAbsent, UpdatedAt: zeroAsAbsent }),
 );
 const readPlainDraft = wireReader(plainDraftShape);
+
+export const encodeEnds = wireWriter(intentionEndsShape);
+export const decodeEnds = wireReader(intentionEndsShape);
 
 export function encodeIntention(intention: Intention & Partial<Indexed>): Struct {
   const { permissions, jwt = null } = intention;
@@ -54,20 +52,17 @@ export function decodeDraft(fields: Fields): IntentionDraft {
     Permissions?: IntentionPermission[];
     JWT?: JwtRequirement;
   };
-  const { id, action, ...plain } = readPlainDraft(fields);
+  const { id, source, destination, action, ...plain } = readPlainDraft(fields);
   return {
     id,
-    ...decodeSourceAndDestination(fields),
+    source,
+    destination,
     sourceType: fields.text("SourceType"),
     action,
     permissions: Permissions,
     ...(JWT && { jwt: JWT }),
     ...plain,
   };
-}
-
-export function decodeSourceAndDestination(fields: Fields): IntentionEnds {
-  return endsFromWireFields((name) => fields.text(name));
 }
 
 export function encodeServiceName({ namespace, name }: IntentionEnd): Struct {
