@@ -1,7 +1,6 @@
 /** Members of the cluster, joining and leaving, and the Raft peers. */
 
 import type { Coordinate } from "../../base/types/coordinate.ts";
-import type { LogIndex } from "../../base/types/ids.ts";
 import type { FailureDetectorReport } from "../../protocols/serf/evidence.ts";
 import type { Member } from "../../protocols/serf/member.ts";
 import type { ListenAddress } from "../../state/config/config.ts";
@@ -13,19 +12,12 @@ export {
   type SuspicionReport,
   type SuspicionReportCause,
 } from "../../protocols/serf/evidence.ts";
+
+import type { RaftPeer } from "../../state/catalog/model/operator-shapes.ts";
+
 export type { Member } from "../../protocols/serf/member.ts";
 
-/** One server of the Raft cluster. */
-export interface RaftPeer {
-  readonly id: string;
-  /** The name of the server, or "(unknown)" if gossip does not know it. */
-  readonly node: string;
-  readonly address: string;
-  readonly voter: boolean;
-  readonly leader: boolean;
-  /** The server's last log index when the leader last queried it. Undefined if unknown. */
-  readonly lastIndex?: LogIndex;
-}
+export type { RaftPeer };
 
 /** The servers of one datacenter whose coordinates are known through gossip. */
 export interface DatacenterCoordinates {

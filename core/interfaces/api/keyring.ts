@@ -1,5 +1,6 @@
-/** The keys that encrypt gossip. */
-import type { StringMap } from "../../base/types/json.ts";
+import type { KeyringResponse } from "../../state/catalog/model/operator-shapes.ts";
+
+export type { KeyringResponse };
 
 /** Manages the keys on every member of every pool (core/agent/members/keyring.ts). */
 export interface KeyringApi {
@@ -25,20 +26,4 @@ export interface KeyringRequest {
   readonly forwarded?: boolean;
   /** Needs keyring:read to list, else keyring:write, in every datacenter. */
   readonly token?: string;
-}
-
-/** The responses of the members of one pool. */
-export interface KeyringResponse {
-  readonly wan: boolean;
-  readonly datacenter: string;
-  readonly segment: string;
-  /** Each member's error or message, keyed by member name. */
-  readonly messages: StringMap;
-  /** The number of members that have each key, keyed by the key in base64. */
-  readonly keys: Readonly<Record<string, number>>;
-  readonly primaryKeys: Readonly<Record<string, number>>;
-  /** The number of members that were asked. */
-  readonly nodes: number;
-  /** "" if all members succeeded. Otherwise Serf's error text. */
-  readonly error: string;
 }

@@ -7,10 +7,10 @@ import type { LogIndex } from "../../base/types/ids.ts";
 import { Fields } from "../../formats/codec/fields.ts";
 import type { Value } from "../../formats/codec/msgpack.ts";
 import { autopilotShape } from "../../state/catalog/model/autopilot-shape.ts";
+import { clusterHealthShape } from "../../state/catalog/model/operator-shapes.ts";
 import type { AutopilotRecord, AutopilotSettings, Indexed } from "../../state/catalog/model/records.ts";
 import type { AutopilotApi, ClusterHealth } from "../api/autopilot.ts";
 import { type Call, type NamedHandler, readCall, writeCall } from "./dispatch/method.ts";
-import { clusterHealthShape } from "./wire/operator-shapes.ts";
 import { decodeQueryOptions, requestDatacenter } from "./wire/query-options.ts";
 import { wireReader, wireWriter } from "./wire/record-codec.ts";
 

@@ -2,9 +2,9 @@
 
 import { Fields } from "../../formats/codec/fields.ts";
 import { type Encodable, Malformed, type Value } from "../../formats/codec/msgpack.ts";
+import { keyringResponseShape } from "../../state/catalog/model/operator-shapes.ts";
 import type { KeyringApi, KeyringRequest, KeyringResponse } from "../api/keyring.ts";
 import type { NamedHandler } from "./dispatch/method.ts";
-import { keyringResponseShape } from "./wire/operator-shapes.ts";
 import { encodeQueryMeta, encodeQueryOptions } from "./wire/query-options.ts";
 import { wireReader, wireWriter } from "./wire/record-codec.ts";
 

@@ -6,9 +6,9 @@ import { Malformed } from "../../formats/codec/msgpack.ts";
 import { formatDuration, parseDuration } from "../../formats/go/duration.ts";
 import { converted, millis, text, uint, type ValueOf } from "../../formats/schema/schema.ts";
 import { defineRecord, field } from "../../formats/schema/table.ts";
+import { diskColumns } from "../../state/catalog/model/operator-shapes.ts";
 import type { ClusterApi } from "../api/cluster.ts";
 import { type Call, type NamedHandler, readCall } from "./dispatch/method.ts";
-import { diskColumns } from "./wire/operator-shapes.ts";
 import { wireReader, wireWriter } from "./wire/record-codec.ts";
 import { decodeTextList } from "./wire/values.ts";
 

@@ -1,11 +1,11 @@
 /** Operator.Usage: counts the nodes, services and instances of a datacenter (Consul 1.15). */
 
 import type { Logger } from "../../ports/telemetry.ts";
+import { usageShape } from "../../state/catalog/model/operator-shapes.ts";
 import type { ClusterApi } from "../api/cluster.ts";
 import { collectUsage } from "../operations/usage.ts";
 import type { HandlerContext, NamedHandler } from "./dispatch/method.ts";
 import { type ReadMethod, readHandler } from "./dispatch/read-method.ts";
-import { usageShape } from "./wire/operator-shapes.ts";
 import { decodeQueryOptions, encodeQueryMeta } from "./wire/query-options.ts";
 import { wireReader, wireWriter } from "./wire/record-codec.ts";
 

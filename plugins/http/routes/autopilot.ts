@@ -7,9 +7,9 @@ import { any, customUnmarshaler, type DecodedFields, decodeAs } from "../../../c
 import { parseUint64, strconvFailure } from "../../../core/formats/go/numbers.ts";
 import { jsonReader } from "../../../core/formats/schema/read.ts";
 import { jsonWriter } from "../../../core/formats/schema/write-json.ts";
-import { autopilotStateShape, clusterHealthJsonShape } from "../../../core/interfaces/endpoints/wire/operator-shapes.ts";
 import { autopilotShape } from "../../../core/state/catalog/model/autopilot-shape.ts";
 import { withoutIndexes } from "../../../core/state/catalog/model/index-columns.ts";
+import { autopilotStateShape, clusterHealthJsonShape } from "../../../core/state/catalog/model/operator-shapes.ts";
 import { asStruct, jsonBodyBytesMax } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";

@@ -7,7 +7,7 @@ import { atoi, parseBool } from "../../../core/formats/go/numbers.ts";
 import { formatMultiError } from "../../../core/formats/go/text.ts";
 import { jsonWriter } from "../../../core/formats/schema/write-json.ts";
 import type { KeyringRequest, KeyringResponse } from "../../../core/interfaces/api/keyring.ts";
-import { keyringResponseShape } from "../../../core/interfaces/endpoints/wire/operator-shapes.ts";
+import { keyringResponseShape } from "../../../core/state/catalog/model/operator-shapes.ts";
 import { readBody } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";

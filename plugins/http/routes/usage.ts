@@ -1,9 +1,12 @@
 /** /v1/operator/usage: how many nodes, services and instances there are. */
 
+import { map } from "../../../core/formats/schema/schema.ts";
+import { defineRecord, embedded, field } from "../../../core/formats/schema/table.ts";
 import { jsonWriter } from "../../../core/formats/schema/write-json.ts";
-import { usageReplyShape } from "../../../core/interfaces/endpoints/wire/operator-shapes.ts";
+import { queryMetaJsonShape } from "../../../core/interfaces/endpoints/wire/query-options.ts";
 import { readCacheKey } from "../../../core/interfaces/operations/read-key.ts";
 import { collectUsage } from "../../../core/interfaces/operations/usage.ts";
+import { usageShape } from "../../../core/state/catalog/model/operator-shapes.ts";
 import type { QueryResults } from "../../../core/state/catalog/model/queries.ts";
 import { type ApiContext, nonBlockingOptions } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
@@ -11,6 +14,10 @@ import { isPretty, readParameters } from "../query.ts";
 import { jsonReply } from "../reply.ts";
 import { effectiveConsistency, metaHeaders } from "../shared.ts";
 
+export const usageReplyShape = defineRecord("structs.Usage", {
+  byDatacenter: field("Usage", map(usageShape)),
+  meta: embedded(queryMetaJsonShape),
+});
 const usageJson = jsonWriter(usageReplyShape);
 
 export function usageRoutes(context: ApiContext): readonly Route[] {

@@ -1,6 +1,7 @@
 /** Raft, autopilot, gossip keys, snapshots and join codes. */
 
 import { shapeVariant } from "../../../core/formats/schema/table.ts";
+import { autopilotShape } from "../../../core/state/catalog/model/autopilot-shape.ts";
 import {
   autopilotStateShape,
   clusterHealthJsonShape,
@@ -9,9 +10,8 @@ import {
   raftConfigurationShape,
   serverHealthJsonShape,
   serverStateShape,
-  usageReplyShape,
-} from "../../../core/interfaces/endpoints/wire/operator-shapes.ts";
-import { autopilotShape } from "../../../core/state/catalog/model/autopilot-shape.ts";
+} from "../../../core/state/catalog/model/operator-shapes.ts";
+import { usageReplyShape } from "../../http/routes/usage.ts";
 import {
   binarySchema,
   consistencyHeader,

@@ -8,11 +8,13 @@
 import type { Coordinate } from "../../../base/types/coordinate.ts";
 import type { EpochMillis, LogIndex } from "../../../base/types/ids.ts";
 import type { StringMap } from "../../../base/types/json.ts";
+import type { ValueOf } from "../../../formats/schema/schema.ts";
 import type { Steps } from "../../../scheduling/limits/steps.ts";
 import type { AclQuery, AclQueryResults } from "./acl-records.ts";
 import type { Change, ChangeSelection, Cursor, KvHistoryGap, KvHistoryRule, RetentionHorizon } from "./changes.ts";
 import type { TxnOp, TxnResult } from "./commands.ts";
 import type { ConnectQuery, ConnectQueryResults, GatewayLinkRecord, InstanceBehindGateway } from "./connect-records.ts";
+import type { usageShape } from "./operator-shapes.ts";
 import type {
   CheckRecord,
   CheckServiceNode,
@@ -158,16 +160,9 @@ export interface QueryResults extends AclQueryResults, ConnectQueryResults {
     readonly results: readonly TxnResult[];
     readonly errors: readonly { readonly opIndex: number; readonly what: string }[];
   };
-  readonly usage: {
+  readonly usage: ValueOf<typeof usageShape> & {
     /** "" without nodes. */
     readonly datacenter: string;
-    readonly nodes: number;
-    readonly services: number;
-    readonly instances: number;
-    /** Instances besides those of the mesh and the servers of Consul. */
-    readonly billable: number;
-    /** The instances of the mesh by their kind. */
-    readonly mesh: Readonly<Record<string, number>>;
   };
   readonly byAddress: { readonly nodes: readonly NodeRecord[]; readonly services: readonly ServiceInstance[] };
 }
