@@ -14,7 +14,6 @@ import {
   decodeAs,
   float64,
   type GoType,
-  map,
   slice,
   string,
   struct,
@@ -26,12 +25,12 @@ import {
   checkRecordShape,
   coordinateShape,
   healthDefinitionShape,
-  localityShape,
   nodeRecordShape,
+  registrationShape,
   serviceFieldsShape,
   serviceRecordShape,
 } from "../../core/state/catalog/model/record-tables.ts";
-import type { Locality, ServiceFields } from "../../core/state/catalog/model/records.ts";
+import type { ServiceFields } from "../../core/state/catalog/model/records.ts";
 import {
   tenancyFields,
   unsupportedCheckFields,
@@ -134,17 +133,10 @@ export const txnNodeGoType = struct("api.Node", goFieldsOfShape(nodeRecordShape)
 export const registerRequestGoType = struct(
   "structs.RegisterRequest",
   {
-    Datacenter: string,
-    ID: string,
-    Node: string,
-    Address: string,
-    TaggedAddresses: map(string),
-    NodeMeta: map(string),
-    Locality: goTypeOfTable(localityShape),
+    ...goFieldsOfShape(registrationShape),
     Service: nodeServiceGoType,
     Check: healthCheckGoType,
     Checks: slice(healthCheckGoType),
-    SkipNodeUpdate: bool,
   },
   unsupportedRegistrationFields,
 );
@@ -169,7 +161,6 @@ export const coordinateUpdateGoType = struct(
 );
 
 export const asString = (value: Decoded): string => (typeof value === "string" ? value : "");
-export const asBoolean = (value: Decoded): boolean => value === true;
 export const asNumber = (value: Decoded): number => (typeof value === "number" || typeof value === "bigint" ? Number(value) : 0);
 export const asStrings = (value: Decoded): readonly string[] =>
   Array.isArray(value) ? (value as readonly Decoded[]).map(asString) : [];
@@ -188,7 +179,6 @@ export function asStringMap(value: Decoded): StringMap | undefined {
 }
 
 const readService = jsonReader(serviceFieldsShape);
-const readLocality = jsonReader(localityShape);
 
 /** Reads a service from the body of /v1/catalog/register or of a transaction. */
 export function readServiceFields(given: DecodedFields): ServiceFields {
@@ -198,8 +188,3 @@ export function readServiceFields(given: DecodedFields): ServiceFields {
 
 /** Reads a check from the body of /v1/catalog/register or of a transaction. */
 export const readCheckFields = jsonReader(checkFieldsShape);
-
-/** Returns the field of a registration, or nothing. */
-export function localityField(given: Decoded): { readonly locality: Locality } | undefined {
-  return given ? { locality: readLocality(given as DecodedFields) } : undefined;
-}

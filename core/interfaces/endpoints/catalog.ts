@@ -5,8 +5,10 @@ import { rejected } from "../../base/errors/errors.ts";
 import { sameName } from "../../base/text/names.ts";
 import type { Fields } from "../../formats/codec/fields.ts";
 import { type Encodable, encodeListInSteps } from "../../formats/codec/msgpack.ts";
+import { shapeVariant } from "../../formats/schema/table.ts";
 import type { CommandResult, DeregisterCommand, RegisterCommand } from "../../state/catalog/model/commands.ts";
 import type { FilterAndSortOptions, ResultItemOf } from "../../state/catalog/model/queries.ts";
+import { registrationShape } from "../../state/catalog/model/record-tables.ts";
 import type { CheckFields, LeaderTime, NodeRecord, ServiceRecord } from "../../state/catalog/model/records.ts";
 import { idKey, idPrefixKey } from "../../state/catalog/model/uuid.ts";
 import { catalogCheckType } from "../../state/config/definitions/check-kind.ts";
@@ -30,31 +32,22 @@ import {
   encodeSelection,
   encodeServiceSelection,
 } from "./dispatch/selection.ts";
+import { wireReader, wireWriter } from "./wire/record-codec.ts";
 import {
   decodeCheck,
   decodeInstance,
-  decodeLocality,
   decodeNode,
   decodeService,
   decodeServiceRecord,
   encodeCheckFields,
   encodeInstance,
-  encodeLocality,
   encodeNode,
   encodeService,
   requireNoPeer,
   withoutIndexes,
 } from "./wire/records.ts";
 import { decodeServiceTagsMap, encodeServiceTagsEntry, finishServiceList } from "./wire/service-list.ts";
-import {
-  decodeTextList,
-  encodeMap,
-  listOrNil,
-  optionalStructField,
-  type Struct,
-  stringMapField,
-  structsField,
-} from "./wire/values.ts";
+import { decodeTextList, listOrNil, optionalStructField, type Struct, structsField } from "./wire/values.ts";
 
 export function catalogHandlers(served: HandlerContext, cluster: ClusterApi): readonly NamedHandler[] {
   const byService = readHandler(served, serviceInstances);
@@ -232,19 +225,17 @@ export function registerCall(command: RegisterCommand): Call<CommandResult> {
   return writeCall("Catalog.Register", encodeRegister(command), () => doneResult);
 }
 
+/** The datacenter is among the options of the call. */
+const writeRegistration = wireWriter(shapeVariant(registrationShape, { Datacenter: null }));
+const readRegistration = wireReader(registrationShape);
+
 function encodeRegister(command: RegisterCommand): Struct {
   const { service } = command;
   return {
-    ID: command.id,
-    Node: command.node,
-    Address: command.address,
-    TaggedAddresses: encodeMap(command.taggedAddresses),
-    NodeMeta: encodeMap(command.nodeMeta),
-    ...encodeLocality(command.locality),
+    ...writeRegistration(command),
     Service: service === undefined ? null : encodeService(service),
     Check: null,
     Checks: command.checks.length === 0 ? null : command.checks.map((check) => encodeCheckFields(check)),
-    SkipNodeUpdate: command.skipNodeUpdate,
     CreateIndex: 0,
     ModifyIndex: 0,
   };
@@ -257,14 +248,7 @@ export function decodeRegister(fields: Fields, now: LeaderTime): RegisterCommand
   const checks = [...structsField(fields, "Checks"), ...(one === undefined ? [] : [one])];
   return {
     kind: "register",
-    node: fields.text("Node"),
-    id: fields.text("ID"),
-    address: fields.text("Address"),
-    datacenter: fields.text("Datacenter"),
-    taggedAddresses: stringMapField(fields, "TaggedAddresses"),
-    nodeMeta: stringMapField(fields, "NodeMeta"),
-    ...decodeLocality(fields),
-    skipNodeUpdate: fields.flag("SkipNodeUpdate"),
+    ...readRegistration(fields),
     service: service === undefined ? undefined : withoutIndexes(decodeService(requireNoPeer(service))),
     checks: checks.map(decodeRegisteredCheck),
     now,

@@ -14,11 +14,13 @@ import {
   longField,
 } from "../../../core/formats/go/json-write.ts";
 import { formatMultiError } from "../../../core/formats/go/text.ts";
+import { jsonReader } from "../../../core/formats/schema/read.ts";
 import { emitEmpty, uint } from "../../../core/formats/schema/schema.ts";
 import { shapeVariant } from "../../../core/formats/schema/table.ts";
 import type { WriteOptions } from "../../../core/interfaces/api/store.ts";
 import { memoizeByRow } from "../../../core/state/catalog/model/memoize-by-row.ts";
 import type { QueryResults, ResultItemOf } from "../../../core/state/catalog/model/queries.ts";
+import { registrationShape } from "../../../core/state/catalog/model/record-tables.ts";
 import type { ServiceInstance, ServiceRecord } from "../../../core/state/catalog/model/records.ts";
 import { validateRepeatedNames } from "../../../core/state/catalog/model/validate-service.ts";
 import { catalogCheckType } from "../../../core/state/config/definitions/check-kind.ts";
@@ -26,13 +28,10 @@ import { stringifyByShape } from "../../../core/state/connect/entry-json.ts";
 import { gatewayServiceShape } from "../../../core/state/connect/gateways.ts";
 import { validateConnectNative } from "../../../core/state/connect/proxy-rules.ts";
 import {
-  asBoolean,
   asString,
-  asStringMap,
   asStruct,
   asStructList,
   deregisterRequestGoType,
-  localityField,
   readBody,
   readCheckFields,
   readServiceFields,
@@ -211,10 +210,13 @@ function serviceList(services: readonly ServiceRecord[], isFiltered: boolean): J
   return services.length === 0 && !isFiltered ? "null" : longField(services, { write: nodeServiceJson });
 }
 
+const readRegistration = jsonReader(registrationShape);
+
 async function register(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
   const body = await readBody(request, registerRequestGoType, { unknownFields: "refuse" });
   const { agent } = context;
+  const registration = readRegistration(body);
   const given = asStruct(body["Service"]);
   const service = given && readServiceFields(given);
   const errors = service === undefined ? [] : validateConnectNative(service);
@@ -222,19 +224,13 @@ async function register(context: ApiContext, request: HttpRequest): Promise<Http
   const one = asStruct(body["Check"]);
   const checks = [...asStructList(body["Checks"]), ...(one === undefined ? [] : [one])];
   // A client agent would write the node's name into each check that it sends to a server.
-  const excess = validateRepeatedNames(checks.length, [asString(body["Node"])]);
+  const excess = validateRepeatedNames(checks.length, [registration.node]);
   if (excess !== undefined) throw rejected(excess);
   const result = await agent.store.write(
     {
       kind: "register",
-      node: asString(body["Node"]),
-      id: asString(body["ID"]),
-      address: asString(body["Address"]),
-      datacenter: asString(body["Datacenter"]) || agent.config.datacenter,
-      taggedAddresses: asStringMap(body["TaggedAddresses"]),
-      nodeMeta: asStringMap(body["NodeMeta"]),
-      ...localityField(body["Locality"]),
-      skipNodeUpdate: asBoolean(body["SkipNodeUpdate"]),
+      ...registration,
+      datacenter: registration.datacenter || agent.config.datacenter,
       service,
       checks: checks.map(registeredCheck),
       now: agent.store.now(),

@@ -15,7 +15,6 @@ import { defaultPort } from "../../../state/catalog/model/ports.ts";
 import type { CoordinateEntry } from "../../../state/catalog/model/queries.ts";
 import {
   checkRecordShape,
-  localityShape,
   nodeRecordShape,
   serviceRecordShape,
   sessionRecordShape,
@@ -30,14 +29,13 @@ import type {
   CheckServiceNode,
   Indexed,
   KvRecord,
-  Locality,
   ServiceFields,
   ServiceInstance,
   ServiceRecord,
   SessionRecord,
 } from "../../../state/catalog/model/records.ts";
 import { wireReader, wireWriter } from "./record-codec.ts";
-import { bytesOrNil, listOrNil, optionalStructField, type Struct, strictUtf8Field, structsField } from "./values.ts";
+import { bytesOrNil, listOrNil, type Struct, strictUtf8Field, structsField } from "./values.ts";
 
 /** The indexes of a record that a client sends. The catalog has not applied it yet. */
 const unapplied: Indexed = { createIndex: 0, modifyIndex: 0 };
@@ -54,18 +52,6 @@ function decodeRaftIndex(fields: Fields): Indexed {
 export function withoutIndexes<Record extends Indexed>(record: Record): Omit<Record, keyof Indexed> {
   const { createIndex: _create, modifyIndex: _modify, ...fields } = record;
   return fields;
-}
-
-const writeLocality = wireWriter(localityShape);
-const readLocality = wireReader(localityShape);
-
-export function encodeLocality(locality: Locality | undefined): Struct | undefined {
-  return locality && { Locality: writeLocality(locality) };
-}
-
-export function decodeLocality(fields: Fields): { readonly locality: Locality } | undefined {
-  const given = optionalStructField(fields, "Locality");
-  return given && { locality: readLocality(given) };
 }
 
 /** Throws `rejected` if a request or a row is about a peer. It must not count as a local one. */

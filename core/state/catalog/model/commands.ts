@@ -9,18 +9,18 @@
 import type { Bytes } from "../../../base/bytes.ts";
 import type { Coordinate } from "../../../base/types/coordinate.ts";
 import type { LogIndex } from "../../../base/types/ids.ts";
-import type { StringMap } from "../../../base/types/json.ts";
+import type { ValueOf } from "../../../formats/schema/schema.ts";
 import type { AclCommand } from "./acl-records.ts";
 import type { Leader, Retention } from "./changes.ts";
 import type { ConnectCommand } from "./connect-records.ts";
 import type { JoinCodeDerivedKeys, JoinCodeLimits, JoinCodeUse } from "./join-code-records.ts";
+import type { registrationShape } from "./record-tables.ts";
 import type {
   AutopilotSettings,
   CheckFields,
   CheckRecord,
   KvRecord,
   LeaderTime,
-  Locality,
   LockDelay,
   NodeRecord,
   ServiceFields,
@@ -136,17 +136,8 @@ export type RestoreCommand =
   /** Forgets the restore. Harmless when there is none. */
   | { readonly kind: "restoreDiscard"; readonly id: string };
 
-export interface RegisterCommand {
+export interface RegisterCommand extends ValueOf<typeof registrationShape> {
   readonly kind: "register";
-  readonly node: string;
-  readonly id: string;
-  readonly address: string;
-  readonly datacenter: string;
-  readonly taggedAddresses: StringMap | undefined;
-  readonly nodeMeta: StringMap | undefined;
-  readonly locality?: Locality | undefined;
-  /** Leaves an existing node's address, tagged addresses and meta as they are. */
-  readonly skipNodeUpdate: boolean;
   readonly service: ServiceFields | undefined;
   /**
    * `node` is set only when the request named one. Any node other than the registered one is

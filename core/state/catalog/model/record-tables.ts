@@ -55,6 +55,23 @@ export const nodeRecordShape = defineRecord("api.Node", {
   ...indexColumns,
 });
 
+/** The fields of a registration besides its service and its checks. */
+export const registrationShape = defineRecord(
+  "structs.RegisterRequest",
+  {
+    node: field("Node", text),
+    id: field("ID", text),
+    address: field("Address", text),
+    datacenter: field("Datacenter", text),
+    taggedAddresses: field("TaggedAddresses", textMap),
+    nodeMeta: field("NodeMeta", textMap),
+    locality,
+    /** Leaves an existing node's address, tagged addresses and meta as they are. */
+    skipNodeUpdate: field("SkipNodeUpdate", flag),
+  },
+  "Datacenter ID ...",
+);
+
 export const serviceAddressShape = defineRecord("structs.ServiceAddress", {
   address: field("Address", text),
   port: field("Port", int),

@@ -49,6 +49,7 @@ import {
   coordinateEntryShape,
   healthDefinitionShape,
   nodeRecordShape,
+  registrationShape,
   serviceRecordShape,
   sessionRecordShape,
 } from "./record-tables.ts";
@@ -238,14 +239,7 @@ const anyCommand = unionOf<BareCommand, "kind">(
     tombstonesReap: { index: uint },
 
     register: {
-      node: node.node,
-      id: node.id,
-      address: node.address,
-      datacenter: node.datacenter,
-      taggedAddresses: node.taggedAddresses,
-      nodeMeta: node.meta,
-      locality: node.locality,
-      skipNodeUpdate: flag,
+      ...propertyShapes(registrationShape),
       service: orUndefined(recordOf(service)),
       checks: arrayOf(recordOf(check)),
       now: time,
