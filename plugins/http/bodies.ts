@@ -23,7 +23,7 @@ import { defaultPort } from "../../core/state/catalog/model/ports.ts";
 import {
   checkFieldsShape,
   checkRecordShape,
-  coordinateShape,
+  coordinateEntryShape,
   healthDefinitionShape,
   nodeRecordShape,
   registrationShape,
@@ -38,7 +38,7 @@ import {
   unsupportedRegistrationFields,
   unsupportedServiceFields,
 } from "../../core/state/config/definitions/unsupported-fields.ts";
-import { goFieldsOfShape, goTypeOfTable, proxyConfigGoType } from "./registration/go-types.ts";
+import { goFieldsOfShape, proxyConfigGoType } from "./registration/go-types.ts";
 import { HttpError } from "./reply.ts";
 import type { HttpRequest } from "./route.ts";
 
@@ -151,12 +151,7 @@ export const deregisterRequestGoType = customUnmarshaler(
 
 export const coordinateUpdateGoType = struct(
   "structs.CoordinateUpdateRequest",
-  {
-    Datacenter: string,
-    Node: string,
-    Segment: string,
-    Coord: goTypeOfTable(coordinateShape, { scalars: { float32: float64 } }),
-  },
+  { Datacenter: string, ...goFieldsOfShape(coordinateEntryShape, { float32: float64 }) },
   tenancyFields,
 );
 

@@ -3,10 +3,11 @@
 import { emptyBytes } from "../../../core/base/bytes.ts";
 import { rejected } from "../../../core/base/errors/errors.ts";
 import type { Coordinate } from "../../../core/base/types/coordinate.ts";
-import type { Decoded } from "../../../core/formats/go/json-decode.ts";
 import { jsonArray, jsonObject, jsonString } from "../../../core/formats/go/json-write.ts";
+import { jsonReader } from "../../../core/formats/schema/read.ts";
 import type { CoordinateEntry } from "../../../core/state/catalog/model/queries.ts";
-import { asNumber, asString, asStruct, coordinateUpdateGoType, readBody } from "../bodies.ts";
+import { coordinateEntryShape } from "../../../core/state/catalog/model/record-tables.ts";
+import { coordinateUpdateGoType, readBody } from "../bodies.ts";
 import { type ApiContext, serveShared } from "../context.ts";
 import { isPretty, parseWriteOptions, readParameters } from "../query.ts";
 import { emptyReply, HttpError, jsonBody, jsonReply } from "../reply.ts";
@@ -77,16 +78,16 @@ function entries(context: ApiContext, request: HttpRequest, node: string | undef
 /** The number of dimensions in Consul's `coordinate.DefaultConfig`. */
 const dimensions = 8;
 
+const readEntry = jsonReader(coordinateEntryShape);
+
 async function update(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const body = await readBody(request, coordinateUpdateGoType, { unknownFields: "refuse" });
   const { agent } = context;
-  const coordinate = coordinateOf(body["Coord"]);
+  const entry = readEntry(body);
   const where = parseWriteOptions(request, agent);
   // Servers of other datacenters check the coordinate themselves.
-  if (agent.config.server && where.datacenter === undefined) refuseOdd(coordinate);
-  const segment = asString(body["Segment"]);
-  const updates = [{ node: asString(body["Node"]), segment, coordinate }];
-  const result = await agent.store.write({ kind: "coordinates", updates }, where);
+  if (agent.config.server && where.datacenter === undefined) refuseOdd(entry.coordinate);
+  const result = await agent.store.write({ kind: "coordinates", updates: [entry] }, where);
   if (result.kind === "rejected") throw rejected(result.message);
   return emptyReply();
 }
@@ -94,14 +95,4 @@ async function update(context: ApiContext, request: HttpRequest): Promise<HttpRe
 function refuseOdd({ vec, error, adjustment, height }: Coordinate): void {
   if (vec.length !== dimensions) throw rejected("incompatible coordinate");
   if (![...vec, error, adjustment, height].every(Number.isFinite)) throw rejected("invalid coordinate");
-}
-
-function coordinateOf(given: Decoded): Coordinate {
-  const coord = asStruct(given) ?? {};
-  return {
-    vec: Array.isArray(coord["Vec"]) ? (coord["Vec"] as readonly Decoded[]).map(asNumber) : [],
-    error: asNumber(coord["Error"]),
-    adjustment: asNumber(coord["Adjustment"]),
-    height: asNumber(coord["Height"]),
-  };
 }

@@ -5,7 +5,7 @@ import { assert } from "../../../base/errors/errors.ts";
 import { isObject, isZeroValue } from "../../../base/objects/json.ts";
 import type { Json } from "../../../base/types/json.ts";
 import type { Fields } from "../../../formats/codec/fields.ts";
-import type { Encodable } from "../../../formats/codec/msgpack.ts";
+import { type Encodable, Float } from "../../../formats/codec/msgpack.ts";
 import { formatDuration, parseDuration } from "../../../formats/go/duration.ts";
 import { recordReader } from "../../../formats/schema/read.ts";
 import type { Shape } from "../../../formats/schema/schema.ts";
@@ -70,6 +70,8 @@ function valueWriter(shape: Shape): (value: Json) => Encodable {
       return (value) => encodeTime((value ?? undefined) as number | undefined);
     case "bool":
       return (value) => value === true;
+    case "float32":
+      return (value) => new Float(value as number);
     case "millis":
       return (value) => nanoseconds(value as number);
     case "duration":
@@ -97,6 +99,8 @@ export function wireReader<Row>(struct: RecordShape<Row>): (fields: Fields) => R
   });
 }
 
+const numberOrNaN = (value: unknown): number => (typeof value === "number" ? value : Number.NaN);
+
 type ValueReader = (fields: Fields, name: string) => unknown;
 
 function valueReader(shape: Shape): ValueReader {
@@ -116,7 +120,8 @@ function presentReader(shape: Shape): ValueReader {
     }
     case "list": {
       if (shape.of.kind === "string") return (fields, name) => fields.texts(name);
-      assert(shape.of.kind === "struct", "a list in a record has strings or structs");
+      if (shape.of.kind === "float32") return (fields, name) => fields.list(name).map(numberOrNaN);
+      assert(shape.of.kind === "struct", "a list in a record has strings, floats or structs");
       const read = wireReader(shape.of);
       return (fields, name) => structsField(fields, name).map(read);
     }
@@ -139,6 +144,8 @@ function presentReader(shape: Shape): ValueReader {
       return (fields, name) => fields.flag(name);
     case "int":
       return (fields, name) => fields.int64(name);
+    case "float32":
+      return (fields, name) => fields.float(name);
     case "millis":
       return durationFieldAsMillis;
     case "duration":

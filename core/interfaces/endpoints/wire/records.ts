@@ -6,15 +6,14 @@
 
 import { emptyBytes } from "../../../base/bytes.ts";
 import { rejected } from "../../../base/errors/errors.ts";
-import type { Coordinate } from "../../../base/types/coordinate.ts";
 import type { Fields } from "../../../formats/codec/fields.ts";
-import { Float } from "../../../formats/codec/msgpack.ts";
 import { flag } from "../../../formats/schema/schema.ts";
 import { shapeVariant } from "../../../formats/schema/table.ts";
 import { defaultPort } from "../../../state/catalog/model/ports.ts";
-import type { CoordinateEntry } from "../../../state/catalog/model/queries.ts";
 import {
   checkRecordShape,
+  coordinateEntryShape,
+  coordinateShape,
   nodeRecordShape,
   serviceRecordShape,
   sessionRecordShape,
@@ -154,28 +153,7 @@ export const decodeSession = wireReader(sessionRecordShape);
 
 // ---- coordinate.Coordinate, structs.Coordinate
 
-export function encodeCoordinate({ vec, error, adjustment, height }: Coordinate): Struct {
-  return {
-    Vec: vec.map((part) => new Float(part)),
-    Error: new Float(error),
-    Adjustment: new Float(adjustment),
-    Height: new Float(height),
-  };
-}
-
-export function decodeCoordinate(fields: Fields): Coordinate {
-  return {
-    vec: fields.list("Vec").map((part) => (typeof part === "number" ? part : Number.NaN)),
-    error: fields.float("Error"),
-    adjustment: fields.float("Adjustment"),
-    height: fields.float("Height"),
-  };
-}
-
-export function encodeCoordinateEntry({ node, segment, coordinate }: CoordinateEntry): Struct {
-  return { Node: node, Segment: segment, Coord: encodeCoordinate(coordinate) };
-}
-
-export function decodeCoordinateEntry(fields: Fields): CoordinateEntry {
-  return { node: fields.text("Node"), segment: fields.text("Segment"), coordinate: decodeCoordinate(fields.fields("Coord")) };
-}
+export const encodeCoordinate = wireWriter(coordinateShape);
+export const decodeCoordinate = wireReader(coordinateShape);
+export const encodeCoordinateEntry = wireWriter(coordinateEntryShape);
+export const decodeCoordinateEntry = wireReader(coordinateEntryShape);

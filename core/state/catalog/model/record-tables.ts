@@ -18,10 +18,10 @@ import {
   list,
   map,
   millis,
+  neverNil,
   omissible,
   pointer,
   rare,
-  type Shape,
   type ShapeOf,
   struct,
   text,
@@ -247,10 +247,10 @@ export const kvRecordShape = defineRecord("structs.DirEntry", {
   author: internalColumn(rare(text)),
 });
 
-const float: Shape = { kind: "float32" };
+const float: ShapeOf<number> = { kind: "float32" };
 
 export const coordinateShape = table<Coordinate>("coordinate.Coordinate", {
-  vec: field("Vec", list(float)),
+  vec: field("Vec", neverNil(list(float))),
   error: field("Error", float),
   adjustment: field("Adjustment", float),
   height: field("Height", float),
