@@ -6,7 +6,7 @@ import { exceedsUtf8Length } from "../../../core/base/bytes.ts";
 const litter = /^\.|~$|^#.*#$|\.(?:swp|swo|bak|orig|rej|tmp)$|^(?:thumbs\.db|desktop\.ini)$/i;
 
 const forbiddenOnWindows = /[<>:"\\|?*\p{C}]|[. ]$|~\d/u;
-const deviceOnWindows = /^(?:con|conin\$|conout\$|prn|aux|nul|com[\d¹²³]|lpt[\d¹²³]) *(?:\.|$)/i;
+const deviceOnWindows = /^(?:con|conin\$|conout\$|prn|aux|nul|com[\d\u00b9\u00b2\u00b3]|lpt[\d\u00b9\u00b2\u00b3]) *(?:\.|$)/i;
 /** Leaves room for the directory within the 260 characters of a path on Windows. */
 const pathBytesMax = 200;
 
