@@ -112,6 +112,7 @@ export class CheckResults {
   stop(): void {
     for (const timer of this.#deferred.values()) timer.cancel();
     this.#deferred.clear();
+    this.#ttlStates.writeTrueEnds();
   }
 
   #cancelDeferred(checkId: string): void {

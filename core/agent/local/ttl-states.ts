@@ -6,8 +6,8 @@
  * end of the TTL, and does not wait. Each check has at most one write in the queue.
  *
  * If heartbeats are frequent, the file gets a later end than the true one, so that the next ones
- * need no write. A restart therefore never finds the state of a healthy check expired, and accepts
- * that of a silent check for at most `leadMax`, or one TTL if that is shorter, beyond its true end.
+ * need no write. A stopping agent writes the true end. After a crash, the state of a silent check
+ * is accepted for at most `leadMax`, or one TTL if that is shorter, beyond its true end.
  */
 import type { EpochMillis, Millis } from "../../base/types/ids.ts";
 import type { GroupCommit } from "./group-commit.ts";
@@ -22,7 +22,9 @@ interface TtlUpdate {
 
 interface TtlState extends Omit<TtlUpdate, "ttl"> {
   /** The end of the TTL in the file. */
-  readonly expires: EpochMillis;
+  expires: EpochMillis;
+  /** The end of the TTL, as of the last heartbeat. */
+  trueEnd: EpochMillis;
   /** The write that has not begun yet. It takes the latest state. */
   queued: Promise<void> | undefined;
   /** The first write of this status and output that is not known to have failed. */
@@ -42,15 +44,27 @@ export class TtlStateWriter {
     const earlier = this.#states.get(id);
     const isSame = earlier?.status === status && earlier.output === output && !earlier.hasFailed;
     const lead = Math.min(ttl, leadMax);
-    let expires = now + ttl;
+    const trueEnd = now + ttl;
     // The file can also be too far ahead, if the clock was set back or the TTL was shortened.
-    if (isSame && Math.abs(expires - earlier.expires) <= lead) {
-      if (expires <= earlier.expires) return;
-      expires += lead;
+    const isFrequent = isSame && Math.abs(trueEnd - earlier.expires) <= lead;
+    if (isFrequent && trueEnd <= earlier.expires) {
+      earlier.trueEnd = trueEnd;
+      return;
     }
 
+    const expires = isFrequent ? trueEnd + lead : trueEnd;
     const queued = earlier?.queued ?? this.#queue(id);
-    this.#states.set(id, { status, output, expires, queued, written: isSame ? earlier.written : queued, hasFailed: false });
+    const written = isSame ? earlier.written : queued;
+    this.#states.set(id, { status, output, expires, trueEnd, queued, written, hasFailed: false });
+  }
+
+  /** Queues a write for each file whose end is later than the true one. */
+  writeTrueEnds(): void {
+    for (const [id, state] of this.#states) {
+      if (state.expires === state.trueEnd) continue;
+      state.expires = state.trueEnd;
+      state.queued ??= this.#queue(id);
+    }
   }
 
   /** Resolves when the check's status and output are durable. Rejects with `storage-failed`. */

@@ -14,7 +14,7 @@ const requestsPerSecond = 290;
 
 export async function* churn(options: BenchOptions): AsyncGenerator<Figure> {
   if (process.env["CONSUL_RUNTIME"] === "node") process.env["NODE_OPTIONS"] = "--inspect=127.0.0.1:0";
-  const { server, client } = await new Site(options.command).pair({ log_level: "warn" });
+  const { server, client } = await new Site(options.command).pair({});
   // A session needs this check, which Consul may register after it has begun to accept writes.
   await waitFor("the serfHealth checks of both agents", async () => {
     const checks = await must<{ CheckID: string }[]>(server, "GET", "/v1/health/state/passing");

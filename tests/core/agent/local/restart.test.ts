@@ -71,13 +71,27 @@ describe("a restart", () => {
   for (const heartbeats of [1, 7])
     for (const [downtime, status] of [
       [hour - 1, "passing"],
-      [hour + 60_000, "critical"],
+      [hour, "critical"],
     ] as const)
       it(`a check with a TTL of an hour is ${status} after ${heartbeats} heartbeats and a downtime of ${downtime} ms`, async () => {
         const agent = await agentWithWeb();
         await sendHeartbeats(agent, heartbeats);
         assert.equal((await restart(agent, {}, downtime)).servers.rows, `web c=${status}`);
       });
+
+  for (const [downtime, status] of [
+    [hour - 1, "passing"],
+    [hour + 60_000, "critical"],
+  ] as const)
+    it(`a check with a TTL of an hour is ${status} after frequent heartbeats, a crash and ${downtime} ms`, async () => {
+      const agent = await agentWithWeb();
+      await sendHeartbeats(agent, 7);
+      const [file = ""] = await agent.disk.list("checks/state/");
+      const atCrash = (await agent.disk.get(file))!;
+      await agent.stop();
+      await agent.disk.put(file, atCrash);
+      assert.equal((await restart(agent, {}, downtime)).servers.rows, `web c=${status}`);
+    });
 
   it("a heartbeat after a check's TTL was shortened also shortens its persisted state", async () => {
     const agent = await agentWithWeb();
