@@ -113,11 +113,6 @@ export function compareBytes(left: Bytes, right: Bytes): number {
   return left.length - right.length;
 }
 
-/** Returns two hexadecimal digits in lower case for each byte. */
-export function toHex(bytes: Bytes): string {
-  return bytes.toHex();
-}
-
 /** Undefined for an odd length, or for a character that is not a hex digit. */
 export function fromHex(hex: string): Bytes | undefined {
   try {
@@ -125,11 +120,6 @@ export function fromHex(hex: string): Bytes | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** Standard alphabet with padding, like Go's `base64.StdEncoding`. */
-export function toBase64(bytes: Bytes): string {
-  return bytes.toBase64();
 }
 
 /**

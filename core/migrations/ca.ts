@@ -1,6 +1,6 @@
 /** The first CAs had only a root certificate and its key. */
 
-import { type Bytes, fromBase64, text, toHex } from "../base/bytes.ts";
+import { type Bytes, fromBase64, text } from "../base/bytes.ts";
 import { dayNumber } from "../base/dates/calendar.ts";
 import { AgentError } from "../base/errors/errors.ts";
 import { findBlock } from "../formats/codec/pem.ts";
@@ -32,7 +32,7 @@ function readSerialAndValidity(pem: string): Pick<CaRoot, "serial" | "notBefore"
   if (serial === undefined || !notBefore || !notAfter)
     throw new AgentError("storage-failed", { message: "The root certificate of the CA is corrupt" });
 
-  return { serial: String(BigInt(`0x0${toHex(serial).slice(-16)}`)), notBefore, notAfter };
+  return { serial: String(BigInt(`0x0${serial.toHex().slice(-16)}`)), notBefore, notAfter };
 }
 
 /** The contents of consecutive DER values. */

@@ -3,7 +3,7 @@
  * certificates, whose fields are Consul's.
  */
 
-import { toHex, utf8 } from "../../core/base/bytes.ts";
+import { utf8 } from "../../core/base/bytes.ts";
 import type {
   CaCertificateFields,
   Certificates,
@@ -87,7 +87,7 @@ export function createAgentAuthority(
   { certificates, crypto }: { readonly certificates: Certificates; readonly crypto: Crypto },
   fields: Validity & Partial<Pick<CaCertificateFields, "permittedDomains" | "commonName" | "uris">>,
 ): Promise<CertificateWithKey> {
-  const serial = toHex(crypto.randomBytes(serialBytes));
+  const serial = crypto.randomBytes(serialBytes).toHex();
   return certificates.createAuthority({
     ...fields,
     serial,

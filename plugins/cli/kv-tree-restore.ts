@@ -5,7 +5,7 @@
  * versions, which leave that state in the history, so a repetition completes an interrupted run.
  */
 
-import { equalBytes, toBase64, utf8 } from "../../core/base/bytes.ts";
+import { equalBytes, utf8 } from "../../core/base/bytes.ts";
 import { parseDuration } from "../../core/base/dates/parse-duration.ts";
 import type { EpochMillis } from "../../core/base/types/ids.ts";
 import { escapeUnprintable } from "../../core/formats/go/text.ts";
@@ -145,7 +145,7 @@ function verbOf({ current, wanted }: Difference): string {
 function operationOf({ key, current, wanted }: Difference): KvOperation {
   const target = { Key: key, Index: Number(current?.modifyIndex ?? 0) };
   if (wanted === undefined) return { Verb: "delete-cas", ...target };
-  return { Verb: "cas", ...target, Value: toBase64(wanted.value), Flags: String(wanted.flags) };
+  return { Verb: "cas", ...target, Value: wanted.value.toBase64(), Flags: String(wanted.flags) };
 }
 
 async function write(api: Api, operations: readonly KvOperation[], index: bigint): Promise<void> {

@@ -1,5 +1,5 @@
 /** Decides how a command writes a secret to a path that the user has named. */
-import { toHex, utf8 } from "../../core/base/bytes.ts";
+import { utf8 } from "../../core/base/bytes.ts";
 import type { Files } from "../../core/ports/files.ts";
 import { CommandError } from "./command.ts";
 import type { CliContext } from "./context.ts";
@@ -24,7 +24,7 @@ export async function replaceFile(
   { host, crypto }: CliContext,
   { path, content, mode }: { readonly path: string; readonly content: string; readonly mode: number },
 ): Promise<void> {
-  const unfinished = `${path}.${toHex(crypto.randomBytes(8))}`;
+  const unfinished = `${path}.${crypto.randomBytes(8).toHex()}`;
   try {
     await host.createFile(unfinished, utf8(content), mode);
     await host.renameFile(unfinished, path);

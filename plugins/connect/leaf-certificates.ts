@@ -20,7 +20,6 @@ import {
   type Millis,
   type Runtime,
   randomBetween,
-  toHex,
   utf8,
 } from "../../core/interfaces/plugin/mod.ts";
 import { FairSemaphore } from "../../core/scheduling/limits/fair-semaphore.ts";
@@ -116,7 +115,7 @@ export class LeafCertificates {
       throw csrError(`A certificate's service name is limited to ${nameLengthMax} characters`);
     const { clock, random, logger, crypto } = this.#runtime;
     const identity = utf8(JSON.stringify([id, token]));
-    const key = toHex(crypto.sha256().update(identity).digest());
+    const key = crypto.sha256().update(identity).digest().toHex();
     const holder: LeafRenewer =
       this.#holders.get(key) ??
       this.#pending.get(key) ??

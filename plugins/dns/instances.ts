@@ -6,7 +6,7 @@
  *                 └── entries(A)   ──► per instance: one address, or a host name that must be resolved
  */
 
-import { type Bytes, toHex } from "../../core/base/bytes.ts";
+import type { Bytes } from "../../core/base/bytes.ts";
 import { parseUnmappedIp } from "../../core/formats/go/ip.ts";
 import type { Clock } from "../../core/ports/mod.ts";
 import { isNameLengthValid } from "../../core/protocols/dns/packets.ts";
@@ -247,7 +247,7 @@ function addressEntry(instance: CheckServiceNode, type: number, view: RecordCont
   const ip = parseUnmappedIp(address);
   if (ip === undefined) return hostEntry(address, view.ttl);
   if (!addressMatchesQueryType(type, ip)) return undefined;
-  return { key: toHex(ip), answer: addressRecord(undefined, view.ttl, ip), additionals: [], host: "" };
+  return { key: ip.toHex(), answer: addressRecord(undefined, view.ttl, ip), additionals: [], host: "" };
 }
 
 function hostEntry(address: string, ttl: number): InstanceAnswer | undefined {
@@ -278,7 +278,7 @@ function srvEntry(instance: CheckServiceNode, view: RecordContext): InstanceAnsw
     // translated, or if DNS cannot represent the node's name, the target is a name that contains
     // the address.
     const named = ofService === "" && address === node.address && nodeNameFits;
-    target = named ? nodeName : `${toHex(ip)}.addr.${view.datacenter}.${view.settings.domain}`;
+    target = named ? nodeName : `${ip.toHex()}.addr.${view.datacenter}.${view.settings.domain}`;
   }
   if (!isNameLengthValid(target)) return undefined;
   const additionals: DnsRecord[] = ip === undefined ? [] : [addressRecord(target, view.ttl, ip)];

@@ -24,7 +24,6 @@ import {
   randomBetween,
   type TxnOp,
   text,
-  toHex,
   utf8,
   type WarningSink,
   withTimeout,
@@ -105,12 +104,11 @@ export class Replica {
   /** Rejects with `config-invalid` if the data directory is that of an ordinary server. */
   async start(): Promise<void> {
     const { server, settings, runtime } = this.#options;
-    this.#digest = toHex(
-      runtime.crypto
-        .sha256()
-        .update(utf8(JSON.stringify(settings)))
-        .digest(),
-    );
+    this.#digest = runtime.crypto
+      .sha256()
+      .update(utf8(JSON.stringify(settings)))
+      .digest()
+      .toHex();
     const file = await server.files.get(fileName);
     const saved: Saved | undefined = file && JSON.parse(text(file));
     // A server with a failed disk cannot become leader, so a consistent read would fail. If its

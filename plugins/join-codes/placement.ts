@@ -5,15 +5,7 @@
 
 import { parseHttpUrl } from "../../core/formats/go/http-url.ts";
 import { parseUnmappedIp, specialNetworks } from "../../core/formats/go/ip.ts";
-import {
-  type Address,
-  AgentError,
-  type Host,
-  inNetworks,
-  type Millis,
-  type Streams,
-  toHex,
-} from "../../core/interfaces/plugin/mod.ts";
+import { type Address, AgentError, type Host, inNetworks, type Millis, type Streams } from "../../core/interfaces/plugin/mod.ts";
 import type { Settings } from "../../core/state/config/schema/decode.ts";
 import { defaultSettings } from "../../core/state/config/schema/defaults.ts";
 import { type Issuer, isOnLoopback } from "../shared/join-code.ts";
@@ -50,7 +42,7 @@ export async function chooseAddressPortsAndName(
     const ports = Object.fromEntries(keys.map((key) => [key, Number(defaultSettings.get(key)) + shift]));
     const wanted = Object.values(ports).flatMap((port) => [address, loopback].map((at) => ({ host: at, port })));
     if (!(await areFree(wanted, streams))) continue;
-    const name = shift === 0 ? {} : { node_name: `${host.hostname()}-${toHex(crypto.randomBytes(2))}` };
+    const name = shift === 0 ? {} : { node_name: `${host.hostname()}-${crypto.randomBytes(2).toHex()}` };
     return { bind_addr: address, ...ports, ...name };
   }
   throw new AgentError("config-invalid", {

@@ -1,6 +1,6 @@
 /** Makes the records of tokens, among them those that servers issue to agents. */
 
-import { toBase64, toHex, utf8 } from "../../core/base/bytes.ts";
+import { utf8 } from "../../core/base/bytes.ts";
 import { foldCase } from "../../core/base/text/names.ts";
 import type { Json } from "../../core/base/types/json.ts";
 import { jsonWithSortedKeys } from "../../core/formats/go/json-write.ts";
@@ -75,7 +75,11 @@ export function isServerAgentToken(crypto: Crypto, { id, nodeIdentities }: Pick<
 /** A hash of the node's name, whose case the catalog ignores, as four groups of a UUID. */
 export function agentAccessorPrefix(crypto: Crypto, { role, datacenter, node }: AgentIdentity): string {
   const hash = crypto.sha256().update(utf8(`agent token/${role}/${datacenter}/${foldCase(node)}`));
-  return toHex(hash.digest().subarray(0, 10)).replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+  return hash
+    .digest()
+    .subarray(0, 10)
+    .toHex()
+    .replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }
 
 /**
@@ -85,5 +89,5 @@ export function agentAccessorPrefix(crypto: Crypto, { role, datacenter, node }: 
  */
 export function withContentHash<Fields extends { readonly hash: string }>(crypto: Crypto, record: Fields): Fields {
   const content = jsonWithSortedKeys({ ...record, hash: "", secret: "", secretHash: "" } as Json);
-  return { ...record, hash: toBase64(crypto.sha256().update(utf8(content)).digest()) };
+  return { ...record, hash: crypto.sha256().update(utf8(content)).digest().toBase64() };
 }

@@ -10,7 +10,7 @@
  * open it when the used code turns up in a shell's history.
  */
 
-import { type Bytes, emptyBytes, fromHex, text, toHex, utf8 } from "../../core/base/bytes.ts";
+import { type Bytes, emptyBytes, fromHex, text, utf8 } from "../../core/base/bytes.ts";
 import { isObject } from "../../core/base/objects/json.ts";
 import type { Json, JsonObject } from "../../core/base/types/json.ts";
 import type { WebCrypto } from "../../core/ports/web-crypto.ts";
@@ -95,9 +95,9 @@ export async function createCode(
 
 export async function deriveJoinCodeKeys(web: WebCrypto, secret: Bytes): Promise<JoinCodeDerivedKeys> {
   return {
-    id: (await deriveKey(web, toHex(secret), "id")).slice(0, idCharacters),
-    requestKey: await deriveKey(web, toHex(secret), "request"),
-    verifier: await deriveKey(web, await deriveKey(web, toHex(secret), "proof"), "verifier"),
+    id: (await deriveKey(web, secret.toHex(), "id")).slice(0, idCharacters),
+    requestKey: await deriveKey(web, secret.toHex(), "request"),
+    verifier: await deriveKey(web, await deriveKey(web, secret.toHex(), "proof"), "verifier"),
   };
 }
 
@@ -107,7 +107,7 @@ export async function sealGrantForRendezvous(
   secret: Bytes,
   part: Pick<JoinGrant, "datacenter" | "gossipKey">,
 ): Promise<string> {
-  return seal(web, await deriveKey(web, toHex(secret), "deposit"), part);
+  return seal(web, await deriveKey(web, secret.toHex(), "deposit"), part);
 }
 
 export interface RedeemParameters extends JoinCode, Partial<Wants> {
@@ -118,7 +118,7 @@ export interface RedeemParameters extends JoinCode, Partial<Wants> {
 export async function sealRequest(web: WebCrypto, enrollment: RedeemParameters): Promise<RedeemRequest> {
   const { secret, pair, node, wantsToken = false, wantsCertificate = false } = enrollment;
   const { id, requestKey } = await deriveJoinCodeKeys(web, secret);
-  const proof = await deriveKey(web, toHex(secret), "proof");
+  const proof = await deriveKey(web, secret.toHex(), "proof");
   return {
     ID: id,
     Sealed: await seal(web, requestKey, { proof, publicKey: pair.publicKey, node, wantsToken, wantsCertificate }),
@@ -164,7 +164,7 @@ export async function openResponse(
   if (PublicKey.length + Sealed.length > responseCharactersMax) return undefined;
   const sharedSecret = await agree(web, pair, PublicKey);
   if (sharedSecret === undefined) return undefined;
-  const proof = await deriveKey(web, toHex(secret), "proof");
+  const proof = await deriveKey(web, secret.toHex(), "proof");
   const content = await unseal(web, await deriveKey(web, sharedSecret + proof, "answer"), Sealed);
   if (content === undefined) return undefined;
   if (issuer.kind === "server") {
@@ -180,7 +180,7 @@ export async function openResponse(
     );
   }
   // A rendezvous must not be able to choose the gossip key by leaving the deposit out.
-  const deposit = await unseal(web, await deriveKey(web, toHex(secret), "deposit"), content["deposit"]);
+  const deposit = await unseal(web, await deriveKey(web, secret.toHex(), "deposit"), content["deposit"]);
   return deposit && grantOf({ ...content, ...deposit });
 }
 
@@ -241,7 +241,7 @@ const keyBits = 256;
 const nonceBytes = 12;
 
 const bytesOf = (hex: string): Bytes => fromHex(hex) ?? emptyBytes;
-const hexOf = (buffer: ArrayBuffer): string => toHex(new Uint8Array(buffer));
+const hexOf = (buffer: ArrayBuffer): string => new Uint8Array(buffer).toHex();
 
 /** A key that reveals neither `material` nor the keys for other purposes. */
 export async function deriveKey(
@@ -257,7 +257,7 @@ export async function deriveKey(
 export async function seal(web: WebCrypto, key: string, content: object): Promise<string> {
   const iv = web.getRandomValues(new Uint8Array(nonceBytes));
   const imported = await web.subtle.importKey("raw", bytesOf(key), "AES-GCM", false, ["encrypt"]);
-  return toHex(iv) + hexOf(await web.subtle.encrypt({ name: "AES-GCM", iv }, imported, utf8(JSON.stringify(content))));
+  return iv.toHex() + hexOf(await web.subtle.encrypt({ name: "AES-GCM", iv }, imported, utf8(JSON.stringify(content))));
 }
 
 /** Undefined unless `sealed` is an object that was sealed with this key. */

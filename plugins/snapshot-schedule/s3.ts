@@ -18,8 +18,6 @@ import {
   piecesInTurns,
   redactUrl,
   text,
-  toBase64,
-  toHex,
   utf8,
 } from "../../core/interfaces/plugin/mod.ts";
 import { sendWithRetries } from "../shared/extension.ts";
@@ -150,7 +148,7 @@ async function checksumHeaders({ runtime }: Context, body: Bytes): Promise<Recor
     hashes.md5.update(piece);
     hashes.sha256.update(piece);
   }
-  return { "content-md5": toBase64(hashes.md5.digest()), "x-amz-content-sha256": toHex(hashes.sha256.digest()) };
+  return { "content-md5": hashes.md5.digest().toBase64(), "x-amz-content-sha256": hashes.sha256.digest().toHex() };
 }
 
 function encryptionHeaders({ server_side_encryption, enable_kms, kms_key }: Settings["s3"]): Record<string, string> {

@@ -25,7 +25,6 @@ import {
   pause,
   type Runtime,
   scheduledSnapshotsFailing,
-  toHex,
   type WarningSink,
   withTimeout,
 } from "../../core/interfaces/plugin/mod.ts";
@@ -197,7 +196,7 @@ export class Schedule {
       if (!this.#isOtherCluster(meta?.servers)) return known;
       logger.log("warn", "other servers save snapshots with the ID of this cluster; taking a new ID", { name: unknown });
     }
-    const cluster = toHex(runtime.crypto.randomBytes(4));
+    const cluster = runtime.crypto.randomBytes(4).toHex();
     await this.#confirmLeadership(cancel);
     await last.publish({ name: "", at: 0, ...success, cluster });
     return cluster;

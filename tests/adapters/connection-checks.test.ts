@@ -3,7 +3,7 @@
  * back what an HTTP/2 server of Node.js sent.
  */
 import { runGrpc, runHttp2Ping, runSecureTcp } from "../../core/agent/checks/connections.ts";
-import { type Bytes, fromHex, toHex, utf8 } from "../../core/base/bytes.ts";
+import { type Bytes, fromHex, utf8 } from "../../core/base/bytes.ts";
 import type { ByteStream, TlsOptions } from "../../core/ports/streams.ts";
 import { CancelSource } from "../../core/scheduling/time/cancel-source.ts";
 import type { CheckDefinition } from "../../core/state/config/definitions/definitions.ts";
@@ -30,13 +30,13 @@ const notFound =
 type Server = (connection: ByteStream, clock: VirtualClock) => Promise<unknown>;
 
 /** Matches the service's name in a gRPC request, or the head of a PING frame. */
-const requestEnd = new RegExp(`${toHex(utf8("orders"))}|000008060000000000`);
+const requestEnd = new RegExp(`${utf8("orders").toHex()}|000008060000000000`);
 
 /** Waits for the check's request, and sends these bytes. */
 const playBack =
   (hex: string, then: "stay" | "close" | "time out" = "stay"): Server =>
   async (connection, clock) => {
-    for (let received = ""; !requestEnd.test(received);) received += toHex((await connection.read()) as Bytes);
+    for (let received = ""; !requestEnd.test(received);) received += ((await connection.read()) as Bytes).toHex();
     connection.write(fromHex(hex) as Bytes);
     if (then === "close") await connection.closeWrite();
     if (then === "time out") await clock.advance(ample);
@@ -86,14 +86,14 @@ const recording =
       headerBytesMax: 4096,
       headTimeout: ample,
       async handleRequest(stream) {
-        requests.push(`${stream.headers[stream.headers.indexOf(":path") + 1]} ${toHex((await stream.read()) as Bytes)}`);
+        requests.push(`${stream.headers[stream.headers.indexOf(":path") + 1]} ${((await stream.read()) as Bytes).toHex()}`);
         stream.respond([":status", "200"], "trailers");
         await stream.write(fromHex("00000000020801") as Bytes);
         await stream.end(["grpc-status", "0"]);
       },
     }).closed;
 
-const http1 = playBack(toHex(utf8("HTTP/1.1 400 Bad Request\r\n\r\n")), "close");
+const http1 = playBack(utf8("HTTP/1.1 400 Bad Request\r\n\r\n").toHex(), "close");
 const goAway = playBack(`${settings}000008070000000000000000000000000b`, "close");
 
 describe("gRPC checks", () => {
@@ -144,7 +144,7 @@ describe("gRPC checks", () => {
       tlsSkipVerify: true,
     });
     assert.equal(result, passing);
-    assert.deepEqual(requests, [`/grpc.health.v1.Health/Check 00000000080a06${toHex(utf8("orders"))}`]);
+    assert.deepEqual(requests, [`/grpc.health.v1.Health/Check 00000000080a06${utf8("orders").toHex()}`]);
     assert.deepEqual(tlsOptions, { serverName: "db", verifyPeer: false, protocols: ["h2"] });
   });
 });

@@ -1,4 +1,4 @@
-import { fromHex, toHex, utf8 } from "../../core/base/bytes.ts";
+import { fromHex, utf8 } from "../../core/base/bytes.ts";
 import { uuid } from "../../core/ports/crypto.ts";
 import { assert, describe } from "../support/harness.ts";
 import { claim, pattern, type Subject } from "./subject.ts";
@@ -9,8 +9,8 @@ export function cryptoContract(subject: Subject): void {
   const { crypto } = subject.runtime;
   describe(`crypto of ${subject.name}`, () => {
     claim(subject, "Crypto.md5 and Crypto.sha256 match the vectors of RFC 1321 and FIPS 180-4", async () => {
-      const sha256 = (content: string): string => toHex(crypto.sha256().update(utf8(content)).digest());
-      assert.equal(toHex(crypto.md5(utf8("abc"))), "900150983cd24fb0d6963f7d28e17f72");
+      const sha256 = (content: string): string => crypto.sha256().update(utf8(content)).digest().toHex();
+      assert.equal(crypto.md5(utf8("abc")).toHex(), "900150983cd24fb0d6963f7d28e17f72");
       assert.equal(sha256("abc"), "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
       assert.equal(sha256(""), "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855");
     });
@@ -57,7 +57,7 @@ export function cryptoContract(subject: Subject): void {
             "76fc6ece0f4e1768cddf8853bb2d551b",
         ],
       ] as const)
-        assert.equal(toHex(crypto.seal(key.slice(0, keyLength), hex("cafebabefacedbaddecaf888"), plain, extra)), sealed);
+        assert.equal(crypto.seal(key.slice(0, keyLength), hex("cafebabefacedbaddecaf888"), plain, extra).toHex(), sealed);
     });
 
     claim(subject, "Crypto.open decrypts the output of Crypto.seal for every AES key length", async () => {

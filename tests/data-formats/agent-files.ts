@@ -8,7 +8,7 @@ import { Reboot } from "../../core/agent/local/reboot.ts";
 import { openKeyrings } from "../../core/agent/members/keyring-files.ts";
 import { markAsProconsul } from "../../core/agent/server/raft/foreign-log.ts";
 import { peersFileName, persistLogConflict, recoverRaftConfiguration } from "../../core/agent/server/raft/recovery.ts";
-import { type Bytes, text, toBase64, utf8 } from "../../core/base/bytes.ts";
+import { type Bytes, text, utf8 } from "../../core/base/bytes.ts";
 import { AgentError } from "../../core/base/errors/errors.ts";
 import { noteEarlyLog, withEarlyEntriesMarked } from "../../core/migrations/log.ts";
 import type { FileStore } from "../../core/ports/storage.ts";
@@ -26,8 +26,8 @@ import { VirtualClock } from "../support/virtual-clock.ts";
 
 const runtime = createRuntime();
 const nodeId = "adf4238a-882b-9ddc-4a9d-5b6758e4159e";
-const firstKey = toBase64(new Uint8Array(32).fill(1));
-const secondKey = toBase64(new Uint8Array(32).fill(2));
+const firstKey = new Uint8Array(32).fill(1).toBase64();
+const secondKey = new Uint8Array(32).fill(2).toBase64();
 const log = { hardState: { term: 2 }, entries: [{ index: 1, term: 2, type: entryNoop, data: utf8("") }] };
 const keyPattern = /[0-9a-f]{64,}/g;
 

@@ -6,7 +6,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { override, tokens } from "../../adapters/composition/internals/tokens.ts";
 import { createCrypto } from "../../adapters/ports/node-api/crypto.ts";
-import { toHex } from "../../core/base/bytes.ts";
 import {
   defaultJoinCodeLimits,
   type JoinCodeLimits,
@@ -225,7 +224,7 @@ for (const [kind, open] of Object.entries({ server: serverDesk, rendezvous: rend
         );
         for (const seen of [tap.received(), await desk.stored()]) {
           assert.ok(seen.includes(id));
-          for (const secret of [gossipKey, Buffer.from(gossipKey).toString("hex"), code, toHex(parseCode(code).secret)])
+          for (const secret of [gossipKey, Buffer.from(gossipKey).toString("hex"), code, parseCode(code).secret.toHex()])
             assert.ok(!seen.includes(secret));
         }
       }),

@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { createCrypto } from "../../adapters/ports/node-api/crypto.ts";
-import { type Bytes, concat, fromBase64, toBase64 } from "../../core/base/bytes.ts";
+import { type Bytes, concat, fromBase64 } from "../../core/base/bytes.ts";
 import { messageOf } from "../../core/base/errors/errors.ts";
 import { Keyring } from "../../core/protocols/swim/keyring.ts";
 import type { Ack, Ping } from "../../core/protocols/swim/messages.ts";
@@ -230,7 +230,7 @@ describe("our pool with real serf agents and encryption", { skip }, () => {
       await ownPool(`${network}.84.4`, { name: "plain" }),
     ] as const;
     const realOutsiders = [
-      await theirs("wrong-real", `${network}.84.5`, `-encrypt=${toBase64(keyOf(fresh))}`),
+      await theirs("wrong-real", `${network}.84.5`, `-encrypt=${keyOf(fresh).toBase64()}`),
       await theirs("plain-real", `${network}.84.6`),
     ] as const;
     try {

@@ -1,10 +1,9 @@
 /** Who may become a member, and what members may ask of each other. */
-import { toBase64 } from "../../core/base/bytes.ts";
 import { assert, describe } from "../support/harness.ts";
 import type { Settings } from "./configured-agent.ts";
 import { itForEach, itInSimulation, type SimulatedAgent, type Simulation } from "./simulated-agents.ts";
 
-const keyOf = (fill: number): string => toBase64(new Uint8Array(32).fill(fill));
+const keyOf = (fill: number): string => new Uint8Array(32).fill(fill).toBase64();
 const encrypt = `encrypt = "${keyOf(1)}"`;
 
 /** Lets a new server with `settings` join both pools of `server`. Returns those that admit it. */

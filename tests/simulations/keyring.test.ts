@@ -7,7 +7,7 @@ import { Agent } from "../../core/agent/agent.ts";
 import { loadOrCreateNodeId } from "../../core/agent/identity.ts";
 import { network } from "../../core/agent/network.ts";
 import { createServer } from "../../core/agent/server/server.ts";
-import { text, toBase64 } from "../../core/base/bytes.ts";
+import { text } from "../../core/base/bytes.ts";
 import type { Millis } from "../../core/base/types/ids.ts";
 import type { KeyringRequest } from "../../core/interfaces/api/keyring.ts";
 import { randomBelow, randomBetween } from "../../core/ports/random.ts";
@@ -20,7 +20,7 @@ import { assert, describe, it } from "../support/harness.ts";
 const seeds = Number(process.env["AGENT_SEEDS"] ?? 8);
 /** The time limit for one step, with crashes during the step. */
 const attemptsMax = 60;
-const key = (fill: number): string => toBase64(new Uint8Array(32).fill(fill));
+const key = (fill: number): string => new Uint8Array(32).fill(fill).toBase64();
 
 const sleep = (world: World, duration: Millis): Promise<void> => new Promise((resolve) => world.at(duration, () => resolve()));
 

@@ -1,6 +1,6 @@
 /** Requests to agents. They take a proxy exactly where those of Consul's own client would. */
 
-import { toBase64, utf8 } from "../../../core/base/bytes.ts";
+import { utf8 } from "../../../core/base/bytes.ts";
 import type { ProxySelector } from "../../../core/formats/go/http-proxy.ts";
 import type { HttpClientRequest } from "../../../core/ports/http.ts";
 import type { ByteStream } from "../../../core/ports/mod.ts";
@@ -143,7 +143,7 @@ function routeTo(origin: string, { proxies, socketPaths, headers, tlsKey, readTl
     // It asks for no compression, because zlib waits for the thread pool, which may be busy.
     headers: {
       ...headers,
-      ...(credentials && { "proxy-authorization": `Basic ${toBase64(utf8(credentials))}` }),
+      ...(credentials && { "proxy-authorization": `Basic ${utf8(credentials).toBase64()}` }),
     },
     protocol: "http/1.1",
     connectTimeout,

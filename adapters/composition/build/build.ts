@@ -7,7 +7,6 @@ import { constants, existsSync } from "node:fs";
 import { access, copyFile, mkdir, mkdtemp, open, readFile, rename, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { toHex } from "../../../core/base/bytes.ts";
 import { messageOf } from "../../../core/base/errors/errors.ts";
 import type { BuildRequest } from "../../../plugins/cli/context.ts";
 import { buildPathWarnings } from "./build-paths.ts";
@@ -96,7 +95,7 @@ async function requireReplaceable(output: string): Promise<void> {
 
   const file = await open(output);
   const { buffer } = await file.read(new Uint8Array(4)).finally(() => file.close());
-  if (executableMagics.some((magic) => toHex(buffer).startsWith(magic))) return;
+  if (executableMagics.some((magic) => buffer.toHex().startsWith(magic))) return;
   throw new Error(`${output} exists and is not an executable. Remove it, or name another file with -output`);
 }
 

@@ -5,7 +5,7 @@
  * those rows stay the same. So a change of hidden rows wakes nobody, and shows in no answer.
  */
 
-import { toHex, utf8 } from "../../base/bytes.ts";
+import { utf8 } from "../../base/bytes.ts";
 import type { LogIndex } from "../../base/types/ids.ts";
 import type { FilteredCatalog } from "../../interfaces/api/store.ts";
 import { readCacheKey } from "../../interfaces/operations/read-key.ts";
@@ -283,7 +283,7 @@ export class AclFilteredCatalog implements FilteredCatalog, AclVisibility {
 
   #keyOf(query: Query): string {
     const key = readCacheKey(query, { consistency: "stale" }, [this.#permissionsKey]);
-    return key.length <= keyLengthMax ? key : toHex(this.#options.crypto.sha256().update(utf8(key)).digest());
+    return key.length <= keyLengthMax ? key : this.#options.crypto.sha256().update(utf8(key)).digest().toHex();
   }
 }
 

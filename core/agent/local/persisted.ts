@@ -8,7 +8,7 @@
  * have the name by MD5, and we, too, rename the others.
  */
 
-import { type Bytes, strictText, toHex, utf8 } from "../../base/bytes.ts";
+import { type Bytes, strictText, utf8 } from "../../base/bytes.ts";
 import { messageOf } from "../../base/errors/errors.ts";
 import { isObject } from "../../base/objects/json.ts";
 import type { EpochMillis } from "../../base/types/ids.ts";
@@ -226,11 +226,11 @@ class Folder {
   /** Our name for the file of an ID, and that of Consul 1.11 and later. */
   namesOf(id: string): readonly string[] {
     const sha256 = this.#options.crypto.sha256().update(utf8(id)).digest();
-    return [this.nameOf(id), `${this.#path}/${toHex(sha256)}`];
+    return [this.nameOf(id), `${this.#path}/${sha256.toHex()}`];
   }
 
   nameOf(id: string): string {
-    return `${this.#path}/${toHex(this.#options.crypto.md5(utf8(id)))}`;
+    return `${this.#path}/${this.#options.crypto.md5(utf8(id)).toHex()}`;
   }
 }
 

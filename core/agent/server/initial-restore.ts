@@ -16,7 +16,7 @@
  * that a majority announces: a server that lagged behind may have accepted an outdated one.
  */
 
-import { type Bytes, toHex } from "../../base/bytes.ts";
+import type { Bytes } from "../../base/bytes.ts";
 import { AgentError, messageOf } from "../../base/errors/errors.ts";
 import type { Millis } from "../../base/types/ids.ts";
 import type { StringMap } from "../../base/types/json.ts";
@@ -114,7 +114,7 @@ export class InitialRestore {
         await markAsProconsul(files);
         this.#verifiedMeta = verified.meta;
       }
-      this.#digest = toHex(runtime.crypto.sha256().update(content).digest()).slice(0, digestLength);
+      this.#digest = runtime.crypto.sha256().update(content).digest().toHex().slice(0, digestLength);
       return { restore: this.#digest };
     } catch (cause) {
       // The operator may delete the file once it is restored.

@@ -4,7 +4,7 @@
  * those of their entries by XOR, so that order does not count.
  */
 
-import { type Bytes, toHex, utf8 } from "../../base/bytes.ts";
+import { type Bytes, utf8 } from "../../base/bytes.ts";
 import type { Json } from "../../base/types/json.ts";
 
 /** Eight bytes, the lowest first. */
@@ -56,5 +56,8 @@ export function hashJson(value: Json): Hash {
 
 /** Go's `%x`, which has no leading zeros. */
 export function formatHash(hash: Hash): string {
-  return toHex(Uint8Array.from(hash).reverse()).replace(/^0+(?=.)/, "");
+  return Uint8Array.from(hash)
+    .reverse()
+    .toHex()
+    .replace(/^0+(?=.)/, "");
 }

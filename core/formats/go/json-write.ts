@@ -4,7 +4,7 @@
  * to stringify them costs half the time of a large catalog reply.
  */
 
-import { type Bytes, compareAsUtf8, compareBytes, toBase64, utf8 } from "../../base/bytes.ts";
+import { type Bytes, compareAsUtf8, compareBytes, utf8 } from "../../base/bytes.ts";
 import { isObject } from "../../base/objects/json.ts";
 import type { ExactJson, StringMap } from "../../base/types/json.ts";
 import { toWellFormed } from "./text.ts";
@@ -271,7 +271,7 @@ export function jsonInInsertionOrder(value: ExactJson): string {
 
 /** Base64 in quotes; `null` when empty, as Go writes a nil slice. */
 export function jsonBase64(bytes: Bytes): string {
-  return bytes.length === 0 ? "null" : `"${toBase64(bytes)}"`;
+  return bytes.length === 0 ? "null" : `"${bytes.toBase64()}"`;
 }
 
 /**

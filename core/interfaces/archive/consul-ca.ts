@@ -3,7 +3,7 @@
  * valid.
  */
 
-import { toHex, utf8 } from "../../base/bytes.ts";
+import { utf8 } from "../../base/bytes.ts";
 import { Fields } from "../../formats/codec/fields.ts";
 import { Malformed, type Value } from "../../formats/codec/msgpack.ts";
 import type { Crypto } from "../../ports/crypto.ts";
@@ -79,7 +79,7 @@ export function* encodeCaRecords(ca: CaRecord, crypto: Crypto): Generator<Consul
   const { privateKey, rootCert } = parseCaSettings(configuration);
   const digest = crypto.sha256().update(utf8(`${privateKey},${rootCert},${intermediate === ""}`));
   const key = { PrivateKey: ca.key, RootCert: root.cert, IntermediateCert: intermediate };
-  const id = formatColonHex(toHex(digest.digest()));
+  const id = formatColonHex(digest.digest().toHex());
   yield [recordType.caKey, { ID: id, ...key, CreateIndex: ca.createIndex, ModifyIndex: ca.modifyIndex }];
   const configured = { ...encodeCaConfiguration(configuration), ...encodeFreeFormConfig(configuration.config) };
   yield [recordType.caConfiguration, { ...configured, ClusterID: root.clusterId }];

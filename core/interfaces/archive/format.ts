@@ -9,7 +9,7 @@
  * its platform offers. This file handles the bytes inside, and reports errors with Consul's texts.
  */
 
-import { type ByteContent, type Bytes, concat, emptyBytes, equalBytes, fromHex, text, toHex, utf8 } from "../../base/bytes.ts";
+import { type ByteContent, type Bytes, concat, emptyBytes, equalBytes, fromHex, text, utf8 } from "../../base/bytes.ts";
 import { AgentError, messageOf, rejected } from "../../base/errors/errors.ts";
 import type { JsonObject } from "../../base/types/json.ts";
 import { splitIntoChunks } from "../../formats/codec/byte-transform.ts";
@@ -60,7 +60,7 @@ export async function* writeArchive(
   state: AsyncIterable<Bytes>,
 ): AsyncGenerator<Bytes> {
   const metaJson = utf8(formatMeta(meta));
-  const sums = utf8(`${toHex(crypto.sha256().update(metaJson).digest())}  meta.json\n${toHex(sha256)}  state.bin\n`);
+  const sums = utf8(`${crypto.sha256().update(metaJson).digest().toHex()}  meta.json\n${sha256.toHex()}  state.bin\n`);
   yield concat([
     tarHeader({ name: "meta.json", size: metaJson.length }, modified),
     metaJson,

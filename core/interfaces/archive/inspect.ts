@@ -3,7 +3,7 @@
  * inspect` and `decode`. Unlike a restore, it accepts records of every type.
  */
 
-import { type Bytes, concat, strictText, toBase64 } from "../../base/bytes.ts";
+import { type Bytes, concat, strictText } from "../../base/bytes.ts";
 import { formatLocalTimestamp, utc } from "../../base/dates/time-zone.ts";
 import type { ExactJson } from "../../base/types/json.ts";
 import { Fields } from "../../formats/codec/fields.ts";
@@ -82,10 +82,10 @@ function recordToJson(type: number, msgpack: Bytes): ExactJson {
     const value = decode(msgpack, recordLimits);
     if (type === recordType.configEntry) return { Entry: entryToJson(new Fields(unpackArgs(value))) };
     // Peerings and resources are messages of Protocol Buffers.
-    if (value instanceof Uint8Array) return toBase64(value);
+    if (value instanceof Uint8Array) return value.toBase64();
     return toJson(value, type === recordType.kv ? ["Value"] : ["Hash", "IP", extensionField]);
   } catch (error) {
-    if (error instanceof Malformed) return toBase64(msgpack);
+    if (error instanceof Malformed) return msgpack.toBase64();
     throw error;
   }
 }
@@ -105,12 +105,12 @@ const zeroTime = "0001-01-01T00:00:00Z";
 function toJson(value: Value, binaryFields: readonly string[] = []): ExactJson {
   if (typeof value === "number" && !Number.isFinite(value)) return String(value);
   if (typeof value !== "object" || value === null) return value;
-  if (value instanceof Uint8Array) return strictText(value) ?? toBase64(value);
+  if (value instanceof Uint8Array) return strictText(value) ?? value.toBase64();
   if (!isMap(value)) return value.map((item) => toJson(item));
   const fieldToJson = (name: string, item: Value): ExactJson => {
     if (!(item instanceof Uint8Array)) return toJson(item);
     // A virtual IP is IPv4, which Go may store in 16 bytes.
-    if (binaryFields.includes(name)) return name === "IP" ? item.subarray(-4).join(".") : toBase64(item);
+    if (binaryFields.includes(name)) return name === "IP" ? item.subarray(-4).join(".") : item.toBase64();
     // A key of metadata may have such a name, too. An encoded time begins with its version.
     if (item[0] !== 1 || !timeFields.test(name)) return toJson(item);
     const time = timeField(new Fields(value), name);

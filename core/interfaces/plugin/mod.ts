@@ -101,7 +101,7 @@ export type { WarningSink, WarningType } from "../../base/warnings/warnings.ts";
 
 // Bytes, text and JSON.
 
-export { type Bytes, concat, emptyBytes, fileText, fromBase64, text, toBase64, toHex, utf8 } from "../../base/bytes.ts";
+export { type Bytes, concat, emptyBytes, fileText, fromBase64, text, utf8 } from "../../base/bytes.ts";
 export { deepEqual } from "../../base/objects/deep-equal.ts";
 export { isObject } from "../../base/objects/json.ts";
 export { oneLine } from "../../base/text/one-line.ts";

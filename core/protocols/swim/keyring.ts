@@ -1,4 +1,4 @@
-import { type Bytes, equalBytes, toBase64 } from "../../base/bytes.ts";
+import { type Bytes, equalBytes } from "../../base/bytes.ts";
 import { assert } from "../../base/errors/errors.ts";
 
 /** Key lengths in bytes: AES-128, 192 and 256. */
@@ -69,7 +69,7 @@ export class Keyring {
 
   /** The keys in base64, the primary one first, as in the keyring file and in Serf's answers. */
   encoded(): readonly string[] {
-    return this.#keys.map(toBase64);
+    return this.#keys.map((bytes) => bytes.toBase64());
   }
 
   #find(key: Bytes): number {

@@ -1,6 +1,6 @@
 /** Merges rules into an `Authorizer`. */
 
-import { toHex, utf8 } from "../../base/bytes.ts";
+import { utf8 } from "../../base/bytes.ts";
 import type { Crypto } from "../../ports/crypto.ts";
 import { rowsBetweenPauses, type Steps, sortInSteps, visitAll } from "../../scheduling/limits/steps.ts";
 import {
@@ -45,7 +45,7 @@ export function* compileAuthorizer(
     indexes[resource] = yield* RuleIndex.of(own);
     yield;
   }
-  return new MergedAuthorizer(toHex(hash.digest()), indexes, yield* RuleIndex.of(identities), defaultPolicy === "allow");
+  return new MergedAuthorizer(hash.digest().toHex(), indexes, yield* RuleIndex.of(identities), defaultPolicy === "allow");
 }
 
 const precedence = { read: 0, list: 1, write: 2, deny: 3 } as const;

@@ -1,6 +1,6 @@
 /** Finds and compares secrets so that the time taken reveals nothing about them. */
 
-import { toHex, utf8 } from "../../base/bytes.ts";
+import { utf8 } from "../../base/bytes.ts";
 import type { Crypto } from "../../ports/crypto.ts";
 
 /** Stands for a secret that the reader may not see. It is nobody's secret. */
@@ -8,5 +8,5 @@ export const hiddenSecret = "<hidden>";
 
 /** SHA-256 in hex. Secrets are random UUIDs, so they need neither a salt nor a slow hash. */
 export function hashSecret(crypto: Pick<Crypto, "sha256">, secret: string): string {
-  return toHex(crypto.sha256().update(utf8(secret)).digest());
+  return crypto.sha256().update(utf8(secret)).digest().toHex();
 }

@@ -1,6 +1,6 @@
 /** The token and the certificates for an agent's API, for commands and the JavaScript client. */
 
-import { fileText, toBase64, utf8 } from "../../base/bytes.ts";
+import { fileText, utf8 } from "../../base/bytes.ts";
 import { messageOf } from "../../base/errors/errors.ts";
 import { readCertificates, readPrivateKey } from "../../formats/codec/pem.ts";
 import { parseBool } from "../../formats/go/numbers.ts";
@@ -34,7 +34,7 @@ export async function readToken(source: SettingSource): Promise<string> {
 export function authorizationOf(source: SettingSource): { readonly authorization?: string } {
   const credentials = source.setting("CONSUL_HTTP_AUTH");
   if (credentials === "") return {};
-  return { authorization: `Basic ${toBase64(utf8(credentials.includes(":") ? credentials : `${credentials}:`))}` };
+  return { authorization: `Basic ${utf8(credentials.includes(":") ? credentials : `${credentials}:`).toBase64()}` };
 }
 
 export async function readTlsSettings(source: SettingSource): Promise<ClientTlsSettings> {

@@ -1,6 +1,6 @@
 /** Checks an intention that a user wrote, and brings it into the stored form. */
 
-import { exceedsUtf8Length, toBase64, utf8 } from "../../base/bytes.ts";
+import { exceedsUtf8Length, utf8 } from "../../base/bytes.ts";
 import { rejected } from "../../base/errors/errors.ts";
 import { withoutEmpty } from "../../base/objects/json.ts";
 import type { EpochMillis } from "../../base/types/ids.ts";
@@ -29,7 +29,7 @@ export function buildIntentionWithId(draft: IntentionDraft, crypto: Crypto, now:
   const { id, sourceType: _, ...given } = draft;
   const content = { ...given, action: draft.action === "allow" ? "allow" : "deny" } as const;
   const hash = crypto.sha256().update(utf8(jsonWithSortedKeys(content as object as Json)));
-  return { ...content, id: id || uuid(crypto), hash: toBase64(hash.digest()), created: now, updated: now };
+  return { ...content, id: id || uuid(crypto), hash: hash.digest().toBase64(), created: now, updated: now };
 }
 
 /** Makes an intention without an ID, by the rules for a source in an entry. Throws `rejected`. */

@@ -1,6 +1,6 @@
 /** An intention allows or denies connections from one service to another. */
 
-import { compareAsUtf8, toBase64, toHex } from "../../base/bytes.ts";
+import { compareAsUtf8 } from "../../base/bytes.ts";
 import { deepEqual } from "../../base/objects/deep-equal.ts";
 import { sameName } from "../../base/text/names.ts";
 import type { Json } from "../../base/types/json.ts";
@@ -99,13 +99,13 @@ export function jwtProvidersOf({ jwt, permissions }: Intention): readonly string
 
 /** Consul 1.8 knows intentions only by ID, so one without an ID gets one from its names. */
 export function storedOrDerivedId({ id, source, destination }: Intention): string {
-  const half = (end: IntentionEnd) => toHex(digest(end));
+  const half = (end: IntentionEnd) => digest(end).toHex();
   return id || (half(destination) + half(source)).replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }
 
 /** Changes whenever the content does. */
 export function contentHash({ source, destination, action, description, meta }: Intention): string {
-  return toBase64(digest([source, destination, action, description, meta]));
+  return digest([source, destination, action, description, meta]).toBase64();
 }
 
 function digest(value: object): Uint8Array<ArrayBuffer> {

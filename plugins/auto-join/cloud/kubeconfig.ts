@@ -8,7 +8,6 @@ import {
   readCertificates,
   readPrivateKey,
   type StringMap,
-  toBase64,
   utf8,
 } from "../../../core/interfaces/plugin/mod.ts";
 import { readCertificateFile } from "../files.ts";
@@ -133,7 +132,7 @@ async function identityOf(caller: FetchContext, user: Section): Promise<Identity
   const token = (await fileOf(caller, user, "tokenFile")) ?? textAt(value, "token");
   const name = textAt(value, "username");
   const password = textAt(value, "password") ?? "";
-  const basic = name === undefined ? {} : { authorization: `Basic ${toBase64(utf8(`${name}:${password}`))}` };
+  const basic = name === undefined ? {} : { authorization: `Basic ${utf8(`${name}:${password}`).toBase64()}` };
   return {
     headers: token === undefined ? basic : bearerHeaders(token),
     certificatePem: await pemOf(caller, user, "client-certificate"),

@@ -1,8 +1,7 @@
 /** Secrets are long and random, so a fast hash without salt protects them. */
-import { toHex } from "../../../core/base/bytes.ts";
 
 export function randomHex(bytes: number): string {
-  return toHex(crypto.getRandomValues(new Uint8Array(bytes)));
+  return crypto.getRandomValues(new Uint8Array(bytes)).toHex();
 }
 
 /** True for 16 to 512 characters that fit into a header. */
@@ -12,7 +11,7 @@ export function isStrongSecret(secret: string): boolean {
 
 /** SHA-256, in hexadecimal. */
 export async function hashOf(secret: string): Promise<string> {
-  return toHex(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(secret))));
+  return new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(secret))).toHex();
 }
 
 /** Takes the same time wherever the hashes differ, and also if there is no `hash`. */

@@ -1,6 +1,6 @@
 /** Prints ACL records in Consul's layouts, because scripts cut them apart with grep and awk. */
 
-import { fromBase64, toHex } from "../../../core/base/bytes.ts";
+import { fromBase64 } from "../../../core/base/bytes.ts";
 import type { ExactJson } from "../../../core/base/types/json.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/formats/go/json-write.ts";
 import { type Fields, fieldsOf, recordListOf, textOf } from "../api/fields.ts";
@@ -53,7 +53,7 @@ export function hashAndIndexFields({ Hash, CreateIndex = 0, ModifyIndex = 0 }: F
   if (!withMeta) return {};
   const hash = typeof Hash === "string" && fromBase64(Hash);
   return {
-    ...(hash && "bytes" in hash && { Hash: toHex(hash.bytes) }),
+    ...(hash && "bytes" in hash && { Hash: hash.bytes.toHex() }),
     "Create Index": CreateIndex,
     "Modify Index": ModifyIndex,
   };

@@ -1,6 +1,6 @@
 /** `consul dump`: writes the directory that `consul apply` reads. */
 
-import { type Bytes, toHex, utf8 } from "../../../core/base/bytes.ts";
+import { type Bytes, utf8 } from "../../../core/base/bytes.ts";
 import { type Api, ApiError } from "../api/api.ts";
 import { CommandError, printError, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
@@ -37,7 +37,7 @@ const nameBytes = 4;
 /** The name is random, because two directories with one name would prune each other's resources. */
 function manifestOf({ crypto }: CliContext): Bytes {
   const comment = "# The cluster records under this name what the directory owns. No other directory may use it.";
-  return utf8(`${comment}\nname = "dump-${toHex(crypto.randomBytes(nameBytes))}"\n`);
+  return utf8(`${comment}\nname = "dump-${crypto.randomBytes(nameBytes).toHex()}"\n`);
 }
 
 async function requireEmpty({ host }: CliContext, root: string): Promise<void> {

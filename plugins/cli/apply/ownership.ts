@@ -5,7 +5,7 @@
  * never moves to another key. So the record is complete wherever a run is interrupted.
  */
 
-import { text, toBase64, utf8 } from "../../../core/base/bytes.ts";
+import { text, utf8 } from "../../../core/base/bytes.ts";
 import type { KvOperation } from "../../shared/kv-transactions.ts";
 import type { Api } from "../api/api.ts";
 import { type KvPair, receivePairs } from "../api/kv.ts";
@@ -81,7 +81,7 @@ export async function release(api: Api, owner: string, ids: ReadonlySet<string>)
 
 function replacement({ key, index }: Part, ids: readonly string[]): KvOperation {
   if (ids.length === 0) return { Verb: "delete-cas", Key: key, Index: index };
-  return { Verb: "cas", Key: key, Index: index, Value: toBase64(utf8(JSON.stringify(ids))) };
+  return { Verb: "cas", Key: key, Index: index, Value: utf8(JSON.stringify(ids)).toBase64() };
 }
 
 function sizeOf(json: string | readonly string[]): number {

@@ -1,6 +1,5 @@
 /** `consul console`: serves the web UI on this machine, for an agent of any make. */
 
-import { toHex } from "../../../core/base/bytes.ts";
 import { messageOf } from "../../../core/base/errors/errors.ts";
 import type { Address } from "../../../core/ports/net.ts";
 import { CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
@@ -35,7 +34,7 @@ machine cannot access it.`,
     // Any answer will do, because the web UI is needed most when the cluster is ill.
     await orFail("Error connecting to Consul agent", api.send({ method: "GET", path: "/v1/agent/self" }));
 
-    const prefix = holdsCredentials(settings) ? `/${toHex(context.crypto.randomBytes(secretBytes))}` : "";
+    const prefix = holdsCredentials(settings) ? `/${context.crypto.randomBytes(secretBytes).toHex()}` : "";
     const listener = await context.httpServer
       .serve({
         at: { host: "127.0.0.1", port },

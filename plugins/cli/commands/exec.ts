@@ -2,7 +2,7 @@
  * `consul exec`: runs a command on many nodes at the same time, and shows what each of them prints.
  */
 
-import { text, toBase64, utf8 } from "../../../core/base/bytes.ts";
+import { text, utf8 } from "../../../core/base/bytes.ts";
 import { messageOf, unreachable } from "../../../core/base/errors/errors.ts";
 import { isObject } from "../../../core/base/objects/json.ts";
 import type { Cancel } from "../../../core/base/types/cancel.ts";
@@ -104,7 +104,7 @@ async function jobOf({ context, flags, args }: ExecCall): Promise<string> {
     throw new CommandError(`Failed to read stdin: ${messageOf(error)}${hint}`);
   });
   if (script.length === 0) throw new CommandError(`Must specify a command to execute${hint}`);
-  return JSON.stringify({ Script: toBase64(script), Wait: wait });
+  return JSON.stringify({ Script: script.toBase64(), Wait: wait });
 }
 
 /**

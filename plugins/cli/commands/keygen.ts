@@ -1,5 +1,4 @@
 /** `consul keygen`: generates a key for gossip encryption. */
-import { toBase64 } from "../../../core/base/bytes.ts";
 import { defineCommand, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 
@@ -20,5 +19,5 @@ export const command = defineCommand({
 
 /** In base64. */
 export function newGossipKey({ crypto }: CliContext): string {
-  return toBase64(crypto.randomBytes(keyBytes));
+  return crypto.randomBytes(keyBytes).toBase64();
 }

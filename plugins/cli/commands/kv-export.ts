@@ -1,6 +1,5 @@
 /** `consul kv export`: prints all pairs with a prefix as JSON that `kv import` can read. */
 
-import { toBase64 } from "../../../core/base/bytes.ts";
 import { indentJson, jsonInInsertionOrder } from "../../../core/formats/go/json-write.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
 import { openApi } from "../api/api.ts";
@@ -26,7 +25,7 @@ If the token may not read all keys with PREFIX, the command prints a warning, or
     const api = await openApi(call);
     let before = "[";
     const print = ({ key, flags, value }: KvPair): void => {
-      const entry = jsonInInsertionOrder({ key, flags, value: toBase64(value) });
+      const entry = jsonInInsertionOrder({ key, flags, value: value.toBase64() });
       context.host.stdout(`${before}\n\t${indentJson(entry, "\t", 1)}`);
       before = ",";
     };

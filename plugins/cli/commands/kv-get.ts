@@ -1,5 +1,5 @@
 /** `consul kv get`: prints one value, all pairs with a prefix, or only their keys. */
-import { type Bytes, concat, toBase64, utf8 } from "../../../core/base/bytes.ts";
+import { type Bytes, concat, utf8 } from "../../../core/base/bytes.ts";
 import { type Api, ApiError, openApi } from "../api/api.ts";
 import { type KvPair, readKeys, readPairs } from "../api/kv.ts";
 import { allSharedFlags } from "../client-flags.ts";
@@ -47,7 +47,7 @@ in full.`,
     }
     const reading = flags.recurse ? readPairs(api, key, { recurse: "" }) : readOne(api, given);
     const pairs = await orFail("Error querying Consul agent", reading);
-    const shown = (value: Bytes): Bytes => (flags.base64 ? utf8(toBase64(value)) : value);
+    const shown = (value: Bytes): Bytes => (flags.base64 ? utf8(value.toBase64()) : value);
     if (flags.recurse) {
       pairs.forEach((pair, at) => {
         // Values may be binary data, so their bytes are written unchanged.

@@ -1,6 +1,5 @@
 /** `consul kv import`: writes the pairs that `kv export` has printed into the store. */
 
-import { toBase64 } from "../../../core/base/bytes.ts";
 import { escapeUnprintable } from "../../../core/formats/go/text.ts";
 import { parseKvExport } from "../../shared/kv-export-file.ts";
 import type { KvOperation } from "../../shared/kv-transactions.ts";
@@ -39,7 +38,7 @@ DATA is the JSON itself, @path for a file's content, or - for standard input.`,
     });
 
     const operations = entries.map(
-      ({ key, flags, value }): KvOperation => ({ Verb: "set", Key: key, Flags: flags, Value: toBase64(value) }),
+      ({ key, flags, value }): KvOperation => ({ Verb: "set", Key: key, Flags: flags, Value: value.toBase64() }),
     );
     const printKeys = (batch: readonly KvOperation[]): void =>
       printLine(context, batch.map(({ Key }) => `Imported: ${escapeUnprintable(Key)}`).join("\n"));

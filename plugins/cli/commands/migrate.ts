@@ -2,7 +2,7 @@
  * `consul migrate`: moving a cluster from Consul to Proconsul, and back (docs/guides/moving.md).
  */
 
-import { type Bytes, emptyBytes, toBase64, utf8 } from "../../../core/base/bytes.ts";
+import { type Bytes, emptyBytes, utf8 } from "../../../core/base/bytes.ts";
 import { messageOf } from "../../../core/base/errors/errors.ts";
 import { type ArchiveMeta, archiveBytesMax, raftMeta, readArchive } from "../../../core/interfaces/archive/format.ts";
 import {
@@ -316,7 +316,7 @@ async function writeForConsul(context: CliContext, raft: string, content: Bytes,
   await writeFileAtomically(
     host,
     `${folder}/meta.json`,
-    utf8(JSON.stringify({ ...raftMeta(meta), CRC: toBase64(crc.digest()) })),
+    utf8(JSON.stringify({ ...raftMeta(meta), CRC: crc.digest().toBase64() })),
   );
   // Consul reads its term from the log store, and BoltDB is the only store that all versions read.
   await writeFileAtomically(host, `${raft}/raft.db`, encodeEmptyLog(termAfterMove(saved)));

@@ -1,6 +1,6 @@
 /** `consul snapshot`: saves and restores the servers' state. */
 
-import { type ByteContent, type Bytes, toHex } from "../../../core/base/bytes.ts";
+import type { ByteContent, Bytes } from "../../../core/base/bytes.ts";
 import { passVerified, piecesWrittenBy } from "../../../core/formats/codec/pipe.ts";
 import { archiveBytesMax } from "../../../core/interfaces/archive/format.ts";
 import { type ArchiveFile, type CheckedBackup, openArchive, verifyBackup } from "../../../core/interfaces/archive/verify.ts";
@@ -110,7 +110,7 @@ async function writeToDevice(context: CliContext, file: string, content: AsyncIt
 export async function saveVerifiedSnapshot(context: CliContext, file: string, content: ByteContent): Promise<CheckedBackup> {
   const { host, crypto } = context;
   // Nobody can foresee this name, so it meets no other file, and none can be put in its way.
-  const unverified = `${file}.${toHex(crypto.randomBytes(8))}.unverified`;
+  const unverified = `${file}.${crypto.randomBytes(8).toHex()}.unverified`;
   try {
     await orFail("Error writing unverified snapshot file", host.createFile(unverified, content, ownerOnlyMode));
     const verified = await orFail(

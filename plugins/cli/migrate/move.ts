@@ -10,7 +10,7 @@
  * registrations) need no conversion, because both programs maintain them in the same format.
  */
 
-import { type Bytes, toHex, utf8 } from "../../../core/base/bytes.ts";
+import { type Bytes, utf8 } from "../../../core/base/bytes.ts";
 import { messageOf } from "../../../core/base/errors/errors.ts";
 import type { ArchiveMeta } from "../../../core/interfaces/archive/format.ts";
 import { termAfterMove } from "../../../core/state/config/migration.ts";
@@ -60,7 +60,7 @@ const spareBytesMin = mebibyte;
 export async function migrateDataDirectory(context: CliContext, move: MigrationOptions): Promise<boolean> {
   const directory = await openDataDirectory(context, move);
   const { to, snapshot } = move;
-  const sha256 = toHex(context.crypto.sha256().update(snapshot.content).digest());
+  const sha256 = context.crypto.sha256().update(snapshot.content).digest().toHex();
   const found = await orFail(readFailed, readRecord(directory, "raft"));
   if (found?.to === to && found.sha256 === sha256) return false;
   await runPlan(directory, async () => {

@@ -8,7 +8,6 @@
  * admin.ts takes the admin's commands to the rendezvous server, whether or not a host runs.
  */
 
-import { toHex } from "../../../core/base/bytes.ts";
 import type { Storage } from "../../../core/ports/storage.ts";
 import { createRendezvous, fileStorage, type Rendezvous, type RendezvousOptions } from "../../auto-join/rendezvous/extension.ts";
 import { CommandError } from "../command.ts";
@@ -48,7 +47,7 @@ export async function withRendezvousDirectory<Result>(
   const storage = await context.openStorage(directory);
   try {
     await storage.files.delete(adminFile); // a host that was killed has left it behind
-    const adminToken = options.adminToken || toHex(context.crypto.randomBytes(adminTokenBytes));
+    const adminToken = options.adminToken || context.crypto.randomBytes(adminTokenBytes).toHex();
     const now = (): number => context.clock.wall();
     const monotonic = (): number => context.clock.monotonic();
     const { fetch } = await createRendezvous({

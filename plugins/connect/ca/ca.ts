@@ -13,7 +13,7 @@
 
 import type { AclApi } from "../../../core/interfaces/api/acl.ts";
 import type { ReadOptions, WriteOptions } from "../../../core/interfaces/api/store.ts";
-import { type Cancel, deepEqual, type Millis, toHex } from "../../../core/interfaces/plugin/mod.ts";
+import { type Cancel, deepEqual, type Millis } from "../../../core/interfaces/plugin/mod.ts";
 import type { Certificates } from "../../../core/ports/certificates.ts";
 import { RefusalLog } from "../../../core/scheduling/limits/refusal-log.ts";
 import {
@@ -145,7 +145,7 @@ export class Ca implements ServerCaApi {
       const trustDomain = trustDomainFor(ca.root.clusterId);
       if (id.kind === "service" && id.trustDomain !== trustDomain)
         throw csrError(`SPIFFE ID in CSR from a different trust domain: ${id.trustDomain}, we are ${trustDomain}`);
-      const serial = `01${toHex(tools.crypto.randomBytes(serialRandomBytes))}`;
+      const serial = `01${tools.crypto.randomBytes(serialRandomBytes).toHex()}`;
       const fields = { ...leafSubjectNames({ ...id, trustDomain }, names), ...(await leafValidity(tools, ca)), serial };
       const signer = { cert: ca.intermediate || ca.root.cert, key: ca.key };
       const leaf = await requester.measure(() =>

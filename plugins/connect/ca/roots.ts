@@ -7,7 +7,6 @@ import {
   type EpochMillis,
   type Millis,
   messageOf,
-  toHex,
 } from "../../../core/interfaces/plugin/mod.ts";
 import type { Certificates, CertificateWithKey, Validity } from "../../../core/ports/certificates.ts";
 import { rootName } from "../../../core/state/catalog/apply/connect-ca.ts";
@@ -111,7 +110,7 @@ export function uniqueCaSubjectNames(
   clusterId: string,
   rank: "pri" | "sec",
 ): ReturnType<typeof caSubjectNames> {
-  return caSubjectNames(trustDomainFor(clusterId), `${rank}-${toHex(crypto.randomBytes(4))}`);
+  return caSubjectNames(trustDomainFor(clusterId), `${rank}-${crypto.randomBytes(4).toHex()}`);
 }
 
 /** How long a replaced root stays trusted. */
@@ -128,7 +127,7 @@ async function credentialFor(
   const keys = await (privateKey === "" ? certificates.createKeys(keyKind) : certificates.readKey(privateKey));
   const now = clock.wall();
   if (rootCert === "") {
-    const serial = `01${toHex(crypto.randomBytes(rootSerialBytes))}`;
+    const serial = `01${crypto.randomBytes(rootSerialBytes).toHex()}`;
     const fields = { ...uniqueCaSubjectNames(tools, clusterId, "pri"), ...validityForTtl(now, rootTtl), serial };
     return certificates.createAuthority(fields, keys);
   }

@@ -1,4 +1,4 @@
-import { compareBytes, exceedsUtf8Length, fromBase64, fromHex, toBase64, toHex } from "../../../core/base/bytes.ts";
+import { compareBytes, exceedsUtf8Length, fromBase64, fromHex } from "../../../core/base/bytes.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 
@@ -13,7 +13,7 @@ describe("bytes", () => {
   it("toBase64 matches Buffer's encoding and round-trips through fromBase64", async () => {
     await fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
-        const encoded = toBase64(bytes);
+        const encoded = bytes.toBase64();
         assert.equal(encoded, Buffer.from(bytes).toString("base64"));
         assert.deepEqual(fromBase64(encoded), { bytes: new Uint8Array(bytes) });
       }),
@@ -40,7 +40,7 @@ describe("bytes", () => {
   });
 
   it("fromHex reverses toHex and rejects odd lengths and non-hex characters", async () => {
-    await fc.assert(fc.property(fc.uint8Array(), (bytes) => assert.deepEqual(fromHex(toHex(bytes)), new Uint8Array(bytes))));
+    await fc.assert(fc.property(fc.uint8Array(), (bytes) => assert.deepEqual(fromHex(bytes.toHex()), new Uint8Array(bytes))));
     assert.equal(fromHex("abc"), undefined);
     assert.equal(fromHex("zz"), undefined);
   });

@@ -3,7 +3,7 @@ import { generateKeyPairSync, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { createRuntime } from "../../../adapters/runtimes/node/runtime.ts";
-import { type Bytes, concat, text, toBase64, utf8 } from "../../../core/base/bytes.ts";
+import { type Bytes, concat, text, utf8 } from "../../../core/base/bytes.ts";
 import type { ExactJson } from "../../../core/base/types/json.ts";
 import { encode } from "../../../core/formats/codec/msgpack.ts";
 import { type ArchiveMeta, readArchive, writeArchive } from "../../../core/interfaces/archive/format.ts";
@@ -133,14 +133,14 @@ describe("the files and output of consul migrate in and back", () => {
       Configuration: { Servers: [{ Suffrage: 0, ID: nodeId, Address: "127.9.0.1:8300" }] },
       ConfigurationIndex: 1,
       Size: state.length,
-      CRC: toBase64(crc.digest()),
+      CRC: crc.digest().toBase64(),
     });
   });
 
   it("consul migrate neither prints nor records a token's secret, the CA's key, or a secret setting", async () => {
     const file = snapshotOf("usual");
     const archive = openArchive(file, compression);
-    const gossipKey = toBase64(utf8("0123456789abcdef"));
+    const gossipKey = utf8("0123456789abcdef").toBase64();
     const secrets = ["agent-s3cret", gossipKey, "PRIVATE KEY"];
     await dryRunRestore(crypto, archive, await verifyArchive(crypto, archive), ([table, row]) => {
       if (table === "tokens" && (row as { secret: string }).secret !== "anonymous")

@@ -1,7 +1,7 @@
 /** How `consul migrate` reads the Raft logs of both programs, and classifies their entries. */
 import { createHash } from "node:crypto";
 import { createRuntime } from "../../../adapters/runtimes/node/runtime.ts";
-import { type Bytes, concat, emptyBytes, text, toHex, utf8 } from "../../../core/base/bytes.ts";
+import { type Bytes, concat, emptyBytes, text, utf8 } from "../../../core/base/bytes.ts";
 import { encode } from "../../../core/formats/codec/msgpack.ts";
 import { anonymousToken, managementPolicyId, readOnlyPolicyId } from "../../../core/state/acl/acl.ts";
 import type { Command } from "../../../core/state/catalog/model/commands.ts";
@@ -400,7 +400,7 @@ describe("the numbers that Consul and Proconsul rely on after a migration", () =
   it("Crc64 computes the check value of CRC-64/XZ in several pieces", () => {
     const crc = new Crc64();
     for (const piece of ["1234", "56789"]) assert.equal(text(crc.update(utf8(piece))), piece);
-    assert.equal(toHex(crc.digest()), "995dc9bbdf1939fa");
+    assert.equal(crc.digest().toHex(), "995dc9bbdf1939fa");
   });
 
   it("termAfterMove leaves 1,024 terms for each index of the snapshot", () => {

@@ -4,7 +4,7 @@
  */
 
 import dnsPacket from "dns-packet";
-import { concat, fromHex, toHex, utf8 } from "../../../core/base/bytes.ts";
+import { concat, fromHex, utf8 } from "../../../core/base/bytes.ts";
 import { AgentError } from "../../../core/base/errors/errors.ts";
 import { decodeUpstream } from "../../../plugins/dns/message.ts";
 import { assert, describe, it } from "../../support/harness.ts";
@@ -13,7 +13,7 @@ import { fc } from "../../support/property.ts";
 import { nodeRecord, serviceRecord } from "./fake-agent.ts";
 import { bench, benchWith, encodeQuery, printReply, shortAnswer } from "./script.ts";
 
-const plain = toHex(encodeQuery("node-a.node.consul", "A"));
+const plain = encodeQuery("node-a.node.consul", "A").toHex();
 const header = (flags: string, counts: string): string => `1234${flags}${counts.replaceAll(" ", "")}`;
 const question = plain.slice(24);
 
@@ -93,12 +93,12 @@ describe("malformed and unusual DNS packets", () => {
     it(name, async () => {
       const reply = await withCatalog().respond(fromHex(hex) as Uint8Array, "udp");
       if (!expected.startsWith("=")) {
-        assert.equal(reply === undefined ? "" : toHex(reply), expected);
+        assert.equal(reply === undefined ? "" : reply.toHex(), expected);
         return;
       }
       assert.ok(reply !== undefined);
-      assert.equal(toHex(reply.subarray(2, 4)), expected.slice(1));
-      assert.equal(toHex(reply.subarray(12, 12 + question.length / 2)), hex.slice(24, 24 + question.length));
+      assert.equal(reply.subarray(2, 4).toHex(), expected.slice(1));
+      assert.equal(reply.subarray(12, 12 + question.length / 2).toHex(), hex.slice(24, 24 + question.length));
       assert.equal(dnsPacket.decode(Buffer.from(reply)).answers?.length, 1);
     });
   }
@@ -164,7 +164,7 @@ describe("the records after a DNS question", () => {
     it(`DNS ${expected === "FORMERR" ? "returns FORMERR for" : "answers"} a query with ${name}`, async () => {
       const packet = fromHex(header("0100", `0001 ${counts}`) + question + records) as Uint8Array;
       const reply = (await withCatalog().respond(packet, "udp")) as Uint8Array;
-      assert.equal(reply[3] === 1 ? "FORMERR" : toHex(reply).split("00047f000001")[1], expected);
+      assert.equal(reply[3] === 1 ? "FORMERR" : reply.toHex().split("00047f000001")[1], expected);
     });
 });
 

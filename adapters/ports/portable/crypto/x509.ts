@@ -2,7 +2,7 @@
 import { AsnConvert } from "@peculiar/asn1-schema";
 import * as asn from "@peculiar/asn1-x509";
 import * as library from "@peculiar/x509";
-import { type Bytes, toHex } from "../../../../core/base/bytes.ts";
+import type { Bytes } from "../../../../core/base/bytes.ts";
 import { AgentError, messageOf } from "../../../../core/base/errors/errors.ts";
 import type {
   CaCertificateFields,
@@ -54,7 +54,7 @@ async function createAuthority(fields: CaCertificateFields, given?: KeyPair): Pr
   const keys = given ?? (await createKeys());
   const subject = await authoritySubject(keys.publicKey, fields);
   const key = await importSigningKey(keys.privateKey, new library.PublicKey(subject.publicKey));
-  const keyId = toHex(await newKeyId(subject.publicKey));
+  const keyId = (await newKeyId(subject.publicKey)).toHex();
   return { cert: await signCertificate({ name: subject.name, key, keyId }, subject, fields), key: keys.privateKey };
 }
 
@@ -157,7 +157,7 @@ async function describe(pem: string): Promise<CertificateInfo> {
     notAfter: certificate.notAfter.getTime(),
     serial: certificate.serialNumber,
     keyId: keyIdOf(certificate),
-    fingerprint: toHex(new Uint8Array(await certificate.getThumbprint("SHA-1"))),
+    fingerprint: new Uint8Array(await certificate.getThumbprint("SHA-1")).toHex(),
     publicKey: toPem("PUBLIC KEY", certificate.publicKey.rawData),
     keyKind: kindOf(certificate.publicKey),
     isAuthority: certificate.getExtension(library.BasicConstraintsExtension)?.ca === true && (usages & keyCertSign) !== 0,

@@ -1,4 +1,4 @@
-import { concat, emptyBytes, toBase64, utf8 } from "../../../../core/base/bytes.ts";
+import { concat, emptyBytes, utf8 } from "../../../../core/base/bytes.ts";
 import { AgentError, closedLocallyError, messageOf } from "../../../../core/base/errors/errors.ts";
 import { redactUrl } from "../../../../core/base/text/redact-url.ts";
 import type { Cancel } from "../../../../core/base/types/cancel.ts";
@@ -228,7 +228,7 @@ function requestHeaders(request: HttpClientRequest, url: HttpUrl): readonly Head
   if (!has("host")) headers.push(["Host", url.authority]);
   if (!has("user-agent")) headers.push(["User-Agent", "Go-http-client/1.1"]);
   if (url.credentials !== undefined && !has("authorization"))
-    headers.push(["Authorization", `Basic ${toBase64(utf8(url.credentials))}`]);
+    headers.push(["Authorization", `Basic ${utf8(url.credentials).toBase64()}`]);
   for (const [name, value] of given) {
     if (!/^[-!#$%&'*+.^_`|~0-9A-Za-z]+$/.test(name))
       throw new AgentError("bad-request", { message: `net/http: invalid header field name ${JSON.stringify(name)}` });

@@ -1,4 +1,4 @@
-import { toBase64, utf8 } from "../../../../core/base/bytes.ts";
+import { utf8 } from "../../../../core/base/bytes.ts";
 import { AgentError, messageOf } from "../../../../core/base/errors/errors.ts";
 import type { Cancel } from "../../../../core/base/types/cancel.ts";
 import type { Millis } from "../../../../core/base/types/ids.ts";
@@ -65,7 +65,7 @@ export function needsAbsoluteFormTarget({ url, proxy }: DialRoute): boolean {
 }
 
 export function proxyAuthorization(proxy: HttpProxy | undefined): string {
-  return proxy?.credentials === undefined ? "" : `Proxy-Authorization: Basic ${toBase64(utf8(proxy.credentials))}\r\n`;
+  return proxy?.credentials === undefined ? "" : `Proxy-Authorization: Basic ${utf8(proxy.credentials).toBase64()}\r\n`;
 }
 
 /**

@@ -1,6 +1,6 @@
 /** structs.Intention. For Consul 1.8, pass an intention through `toLegacyIntention` first. */
 
-import { emptyBytes, toBase64 } from "../../../base/bytes.ts";
+import { emptyBytes } from "../../../base/bytes.ts";
 import type { EpochMillis } from "../../../base/types/ids.ts";
 import type { Fields } from "../../../formats/codec/fields.ts";
 import { shapeVariant } from "../../../formats/schema/table.ts";
@@ -38,7 +38,7 @@ export function decodeIntention(fields: Fields): IntentionRecord {
   return {
     ...content,
     action: action === "allow" && content.permissions.length === 0 ? "allow" : "deny",
-    hash: toBase64(fields.bytes("Hash") ?? emptyBytes),
+    hash: (fields.bytes("Hash") ?? emptyBytes).toBase64(),
     created: timeField(fields, "CreatedAt") ?? 0,
     updated: timeField(fields, "UpdatedAt") ?? 0,
     createIndex: fields.unsigned("CreateIndex"),

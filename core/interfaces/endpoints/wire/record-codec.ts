@@ -1,6 +1,6 @@
 /** Converts records to msgpack and back, by their tables. Build each function once, and keep it. */
 
-import { emptyBytes, fromBase64, toBase64 } from "../../../base/bytes.ts";
+import { emptyBytes, fromBase64 } from "../../../base/bytes.ts";
 import { assert } from "../../../base/errors/errors.ts";
 import { isObject, isZeroValue } from "../../../base/objects/json.ts";
 import type { Json } from "../../../base/types/json.ts";
@@ -134,7 +134,7 @@ function presentReader(shape: Shape): ValueReader {
       };
     }
     case "string":
-      if (shape.isSentAsBytes) return (fields, name) => toBase64(fields.bytes(name) ?? emptyBytes);
+      if (shape.isSentAsBytes) return (fields, name) => (fields.bytes(name) ?? emptyBytes).toBase64();
       return (fields, name) => fields.text(name);
     case "uint64":
       return (fields, name) => fields.uint64(name);

@@ -1,6 +1,6 @@
 /** A key is a file below kv/. Those that cannot be files are in kv.json, as in `kv export`. */
 
-import { type Bytes, emptyBytes, fileText, toBase64, utf8 } from "../../../../core/base/bytes.ts";
+import { type Bytes, emptyBytes, fileText, utf8 } from "../../../../core/base/bytes.ts";
 import { stringifyWithExactFlags } from "../../../../core/formats/http-api/kv-flags.ts";
 import { type ImportEntry, parseKvExport } from "../../../shared/kv-export-file.ts";
 import { type KvOperation, urlSafePrefix } from "../../../shared/kv-transactions.ts";
@@ -61,7 +61,7 @@ export const keys: Kind = {
     for (const { name, fields, body = emptyBytes } of resources.toReversed()) {
       const path = `${directory}/${name}`;
       if (fields["Flags"] === undefined && paths.take(path)) files.set(path, body);
-      else others.push({ key: name, flags: fields["Flags"] ?? "0", value: toBase64(body) });
+      else others.push({ key: name, flags: fields["Flags"] ?? "0", value: body.toBase64() });
     }
 
     if (others.length > 0) files.set(listFile, utf8(`${stringifyWithExactFlags(others.reverse(), "\t")}\n`));
@@ -82,7 +82,13 @@ function belongsInDump({ key, session, lockIndex }: KvPair): boolean {
 function operationOf({ name, before, after }: Change): KvOperation {
   const Index = before?.index ?? 0;
   if (after === undefined) return { Verb: "delete-cas", Key: name, Index };
-  return { Verb: "cas", Key: name, Index, Flags: String(after.fields["Flags"] ?? 0), Value: toBase64(after.body ?? emptyBytes) };
+  return {
+    Verb: "cas",
+    Key: name,
+    Index,
+    Flags: String(after.fields["Flags"] ?? 0),
+    Value: (after.body ?? emptyBytes).toBase64(),
+  };
 }
 
 /** With more top-level names than this, one large read is cheaper than one for each. */

@@ -1,5 +1,5 @@
 import { createHttpClient } from "../../../../adapters/ports/portable/http/http-client.ts";
-import { text, toHex, utf8 } from "../../../../core/base/bytes.ts";
+import { text, utf8 } from "../../../../core/base/bytes.ts";
 import { messageOf } from "../../../../core/base/errors/errors.ts";
 import { proxyFromEnvironment } from "../../../../core/formats/go/http-proxy.ts";
 import type { HttpClientResponse } from "../../../../core/ports/http.ts";
@@ -19,7 +19,7 @@ async function through(
   const converse = async (stream: ByteStream): Promise<void> => {
     for (const line of lines) {
       const received = (await stream.read()) ?? utf8("");
-      said.push(received[0] === 5 || received[0] === 1 ? toHex(received) : (text(received).split("\r\n\r\n")[0] ?? ""));
+      said.push(received[0] === 5 || received[0] === 1 ? received.toHex() : (text(received).split("\r\n\r\n")[0] ?? ""));
       stream.write(typeof line === "string" ? utf8(line) : Uint8Array.from(line));
     }
   };

@@ -1,6 +1,6 @@
 /** The rules that all types of checks share, and the messages of gRPC checks. */
 import { serviceQuery } from "../../../../adapters/ports/node-api/processes/service-query.ts";
-import { emptyBytes, fromHex, toHex, utf8 } from "../../../../core/base/bytes.ts";
+import { emptyBytes, fromHex, utf8 } from "../../../../core/base/bytes.ts";
 import { AgentError } from "../../../../core/base/errors/errors.ts";
 import type { Cancel } from "../../../../core/base/types/cancel.ts";
 import { headerValue } from "../../../../core/ports/http2.ts";
@@ -218,7 +218,7 @@ describe("checks with a connection of their own", () => {
       };
       const [request] = bench.http2Requests;
       assert.deepEqual(request?.headers, Object.entries(expectedHeaders).flat());
-      assert.equal(toHex(request?.body ?? emptyBytes), message(prefix + "61".repeat(length)));
+      assert.equal((request?.body ?? emptyBytes).toHex(), message(prefix + "61".repeat(length)));
     });
 
   for (const [grpcUseTls, authority] of [

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Events, type FireEventOptions } from "../../../../core/agent/events/events.ts";
 import { decodeUserEvent, encodeUserEvent } from "../../../../core/agent/events/payload.ts";
-import { fromHex, text, toHex, utf8 } from "../../../../core/base/bytes.ts";
+import { fromHex, text, utf8 } from "../../../../core/base/bytes.ts";
 import type { AgentError } from "../../../../core/base/errors/errors.ts";
 import { Malformed } from "../../../../core/formats/codec/msgpack.ts";
 import type { EventToFire, UserEvent } from "../../../../core/interfaces/api/events.ts";
@@ -88,7 +88,7 @@ describe("the payload of a user event", () => {
           time: 7,
         },
       );
-      assert.equal(toHex(encodeUserEvent(event)), hex);
+      assert.equal(encodeUserEvent(event).toHex(), hex);
     });
 
   it("decodeUserEvent rejects an ID that is not a UUID", () => {

@@ -4,7 +4,7 @@
  */
 
 import { type AutopilotHealthInput, ClusterHealthMonitor, computeClusterHealth } from "../../../../core/agent/leader/health.ts";
-import { fromHex, toHex } from "../../../../core/base/bytes.ts";
+import { fromHex } from "../../../../core/base/bytes.ts";
 import { AgentError } from "../../../../core/base/errors/errors.ts";
 import { Fields } from "../../../../core/formats/codec/fields.ts";
 import { type Encodable, Malformed, encode as pack, decode as unpack } from "../../../../core/formats/codec/msgpack.ts";
@@ -304,7 +304,7 @@ describe("the autopilot RPC encoding", () => {
       assert.ok(server !== undefined);
       const written = unpack(pack(encodeClusterHealth({ ...health, servers: [{ ...server, stableSince }] })));
       const [first] = new Fields(written).list("Servers");
-      return toHex(new Fields(first ?? null).bytes("StableSince") ?? new Uint8Array(0));
+      return (new Fields(first ?? null).bytes("StableSince") ?? new Uint8Array(0)).toHex();
     };
     assert.equal(told(undefined), "01000000000000000000000000ffff");
     assert.equal(told(Date.UTC(2026, 10, 20, 16, 38, 7, 987)), "010000000ee2926e6f3ad46cc0ffff");

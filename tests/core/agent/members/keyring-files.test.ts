@@ -1,6 +1,6 @@
 import { MemoryFileStore } from "../../../../adapters/ports/portable/storage/memory.ts";
 import { openKeyrings } from "../../../../core/agent/members/keyring-files.ts";
-import { text, toBase64, utf8 } from "../../../../core/base/bytes.ts";
+import { text, utf8 } from "../../../../core/base/bytes.ts";
 import { messageOf } from "../../../../core/base/errors/errors.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";
@@ -120,7 +120,7 @@ describe("the keyring files", () => {
   it("openKeyrings rejects a keyring file with no keys or more than 64", async () => {
     const none = `Failed to configure keyring: no keys present in keyring: /data/serf/local.keyring. ${mend}`;
     assert.deepEqual([(await start({ lan: "[]" })).keys, (await start({ lan: "null" })).keys], [none, none]);
-    const many = JSON.stringify(Array.from({ length: 65 }, (_, fill) => toBase64(new Uint8Array(16).fill(fill))));
+    const many = JSON.stringify(Array.from({ length: 65 }, (_, fill) => new Uint8Array(16).fill(fill).toBase64()));
     assert.match(
       String((await start({ lan: many })).keys),
       /local\.keyring holds 65 keys, and 64 are the limit\. Remove old gossip keys from the file$/,

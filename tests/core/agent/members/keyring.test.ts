@@ -5,7 +5,6 @@
 
 import { createRandom, seedOf } from "../../../../adapters/ports/portable/crypto/random.ts";
 import { KeyringOperations } from "../../../../core/agent/members/keyring.ts";
-import { toBase64 } from "../../../../core/base/bytes.ts";
 import { AgentError, messageOf } from "../../../../core/base/errors/errors.ts";
 import { Fields } from "../../../../core/formats/codec/fields.ts";
 import { decode, type Encodable, encode, Malformed } from "../../../../core/formats/codec/msgpack.ts";
@@ -25,7 +24,7 @@ import { fc } from "../../../support/property.ts";
 import { VirtualWorld } from "../../../support/virtual.ts";
 import { platformCrypto } from "../../protocols/swim/support.ts";
 
-const key = (fill: number): string => toBase64(new Uint8Array(32).fill(fill));
+const key = (fill: number): string => new Uint8Array(32).fill(fill).toBase64();
 const silent = { log() {}, enabled: () => false, child: () => silent };
 const list: KeyringRequest = { operation: "list", key: "", relayFactor: 0, localOnly: false };
 

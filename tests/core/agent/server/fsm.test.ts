@@ -1,6 +1,6 @@
 import { entryIdOf } from "../../../../core/agent/server/raft/failed-entry.ts";
 import { decodeCommand, encodeCommand, StateMachine } from "../../../../core/agent/server/raft/fsm.ts";
-import { concat, toHex } from "../../../../core/base/bytes.ts";
+import { concat } from "../../../../core/base/bytes.ts";
 import { encode } from "../../../../core/formats/codec/cbor.ts";
 import { entryCommand, entryPiece } from "../../../../core/protocols/raft/messages.ts";
 import { splitIntoPieces } from "../../../../core/protocols/raft/pieces.ts";
@@ -26,7 +26,7 @@ function withKeys(keys: readonly string[], skippedEntries: readonly string[] = [
 describe("a command in the log", () => {
   it("an FSM command keeps its encoding, so that existing logs stay readable", () => {
     const op = "a4626f7063736574636b657961616576616c756541ff65666c61677300";
-    assert.equal(toHex(encodeCommand(write)), `a3646b696e64626b76626f70${op}636e6f77fb427a3185c5000000`);
+    assert.equal(encodeCommand(write).toHex(), `a3646b696e64626b76626f70${op}636e6f77fb427a3185c5000000`);
     assert.deepEqual(decodeCommand(encodeCommand(write)), write);
   });
 

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { toHex, utf8 } from "../../../../core/base/bytes.ts";
+import { utf8 } from "../../../../core/base/bytes.ts";
 import { ceilLog2, ceilLog10, log2, log10 } from "../../../../core/base/structures/log2.ts";
 import { crc32 } from "../../../../core/formats/codec/checksums.ts";
 import { lzwDecodeInSteps, lzwEncode } from "../../../../core/formats/codec/lzw.ts";
@@ -25,8 +25,8 @@ describe("lzw", () => {
       const plain = lzwDecode(bytesOf(hex), 100_000);
       assert.equal(plain?.length, decoded.inputLen);
       if (decoded.inputHex !== undefined && decoded.inputHex.length === 2 * decoded.inputLen)
-        assert.equal(toHex(plain as Uint8Array), decoded.inputHex);
-      assert.equal(toHex(lzwEncode(plain as Uint8Array)), hex);
+        assert.equal((plain as Uint8Array).toHex(), decoded.inputHex);
+      assert.equal(lzwEncode(plain as Uint8Array).toHex(), hex);
     });
   }
 

@@ -1,4 +1,4 @@
-import { equalBytes, text, toHex, utf8 } from "../../../../core/base/bytes.ts";
+import { equalBytes, text, utf8 } from "../../../../core/base/bytes.ts";
 import { Fields } from "../../../../core/formats/codec/fields.ts";
 import {
   decode,
@@ -25,7 +25,7 @@ function trickling(content: number[], chunk: number): ValueReader {
   });
 }
 
-const hexOf = (value: Encodable) => toHex(encode(value));
+const hexOf = (value: Encodable) => encode(value).toHex();
 
 /** The same value with the platform's maps, which tests can compare. */
 function plain(value: Value | undefined): Value | undefined {
@@ -75,14 +75,14 @@ describe("msgpack", () => {
   });
 
   it("msgpack encodes str8 and bin8 in the new dialect", () => {
-    assert.equal(toHex(encode("x".repeat(36), { dialect: "new" })).slice(0, 4), "d924");
-    assert.equal(toHex(encode(new Uint8Array(8), { dialect: "new" })), "c4080000000000000000");
+    assert.equal(encode("x".repeat(36), { dialect: "new" }).toHex().slice(0, 4), "d924");
+    assert.equal(encode(new Uint8Array(8), { dialect: "new" }).toHex(), "c4080000000000000000");
   });
 
   it("msgpack encodes a length in the next larger form from 256 and from 65,536 on", () => {
     const heads = { d9ff: 255, da0100: 256, daffff: 65_535, db00010000: 65_536 };
     for (const [head, length] of Object.entries(heads))
-      assert.equal(toHex(encode("x".repeat(length), { dialect: "new" }).subarray(0, -length)), head);
+      assert.equal(encode("x".repeat(length), { dialect: "new" }).subarray(0, -length).toHex(), head);
   });
 
   it("msgpack encodes struct keys in ascending order and omits undefined fields", () => {

@@ -1,5 +1,5 @@
 import { createCrypto } from "../../../../adapters/ports/node-api/crypto.ts";
-import { type Bytes, concat, equalBytes, piecesOf, toHex, utf8 } from "../../../../core/base/bytes.ts";
+import { type Bytes, concat, equalBytes, piecesOf, utf8 } from "../../../../core/base/bytes.ts";
 import { AgentError, messageOf } from "../../../../core/base/errors/errors.ts";
 import {
   type ArchiveMeta,
@@ -59,7 +59,7 @@ function tarOf(files: Readonly<Record<string, string>>): Bytes {
 
 const sumsOf = (files: Readonly<Record<string, string>>): string =>
   Object.entries(files)
-    .map(([name, content]) => `${toHex(crypto.sha256().update(utf8(content)).digest())}  ${name}\n`)
+    .map(([name, content]) => `${crypto.sha256().update(utf8(content)).digest().toHex()}  ${name}\n`)
     .join("");
 
 describe("an archive of a snapshot", () => {

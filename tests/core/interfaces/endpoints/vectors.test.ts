@@ -3,7 +3,6 @@
  * the result must give the recorded bytes again.
  */
 
-import { toHex } from "../../../../core/base/bytes.ts";
 import { Fields } from "../../../../core/formats/codec/fields.ts";
 import { decode, type Encodable, encode, isMap, type Value, type ValueMap } from "../../../../core/formats/codec/msgpack.ts";
 import { sourceFromBytes, ValueReader } from "../../../../core/formats/codec/value-stream.ts";
@@ -31,7 +30,7 @@ import { bytesOf, vectors } from "../../protocols/swim/support.ts";
 const ownWords = new Set(["MaxStaleDuration"]);
 
 function comparable(value: Value): unknown {
-  if (value instanceof Uint8Array) return toHex(value);
+  if (value instanceof Uint8Array) return value.toHex();
   if (Array.isArray(value)) return (value as readonly Value[]).map(comparable);
   if (isMap(value)) {
     const entries = [...(value as ValueMap)].filter(([key]) => !ownWords.has(key));

@@ -1,4 +1,4 @@
-import { type Bytes, concat, text, toHex } from "../../../../core/base/bytes.ts";
+import { type Bytes, concat, text } from "../../../../core/base/bytes.ts";
 import { AgentError } from "../../../../core/base/errors/errors.ts";
 import type { Cancel } from "../../../../core/base/types/cancel.ts";
 import { encode, Malformed, type Value } from "../../../../core/formats/codec/msgpack.ts";
@@ -216,21 +216,19 @@ describe("msgpack-rpc", () => {
       assert.equal(`-rpc-${request?.method.replace(".", "-")}.json`, vector.file.slice(3));
       assert.equal(await reader.byte(), undefined);
       assert.equal(
-        toHex(encode({ Seq: request?.sequence as number, ServiceMethod: request?.method as string })),
-        vector.hex.slice(0, vector.hex.length - toHex(encode(request?.args as never)).length),
+        encode({ Seq: request?.sequence as number, ServiceMethod: request?.method as string }).toHex(),
+        vector.hex.slice(0, vector.hex.length - encode(request?.args as never).toHex().length),
       );
       const response = await readResponse(new ValueReader(sourceFromBytes(bytesOf(vector.response_hex as string))));
       assert.ok(response);
       assert.equal(
-        toHex(
-          concat(
-            encodeResponse(
-              { sequence: response.sequence, method: request?.method as string },
-              response.error,
-              response.body as never,
-            ),
+        concat(
+          encodeResponse(
+            { sequence: response.sequence, method: request?.method as string },
+            response.error,
+            response.body as never,
           ),
-        ),
+        ).toHex(),
         vector.response_hex,
       );
     });

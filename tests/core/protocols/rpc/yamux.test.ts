@@ -1,4 +1,4 @@
-import { type Bytes, concat, text, toHex, utf8 } from "../../../../core/base/bytes.ts";
+import { type Bytes, concat, text, utf8 } from "../../../../core/base/bytes.ts";
 import type { ByteStream } from "../../../../core/ports/streams.ts";
 import { type YamuxOptions, YamuxSession, type YamuxStream } from "../../../../core/protocols/rpc/yamux.ts";
 import { WorkQueue } from "../../../../core/scheduling/limits/scheduler.ts";
@@ -51,7 +51,7 @@ function bare(side: "client" | "server", accept?: (stream: YamuxStream) => void)
       // The session has ended. The bytes that it wrote before are kept.
     }
   })();
-  return { world, session, near, written: () => toHex(concat(written)), writes: () => written.map(toHex) };
+  return { world, session, near, written: () => concat(written).toHex(), writes: () => written.map((bytes) => bytes.toHex()) };
 }
 
 const settled = () => new Promise((resolve) => setImmediate(resolve));

@@ -5,7 +5,7 @@
 
 import { createRandom, seedOf } from "../../../../adapters/ports/portable/crypto/random.ts";
 import { MemoryFileStore } from "../../../../adapters/ports/portable/storage/memory.ts";
-import { fromBase64, toBase64 } from "../../../../core/base/bytes.ts";
+import { fromBase64 } from "../../../../core/base/bytes.ts";
 import { messageOf } from "../../../../core/base/errors/errors.ts";
 import type { Datagrams } from "../../../../core/ports/datagrams.ts";
 import type { Address } from "../../../../core/ports/net.ts";
@@ -23,7 +23,7 @@ import { platformCrypto } from "../swim/support.ts";
 const key = (fill: number): Uint8Array => new Uint8Array(32).fill(fill);
 const old = key(1);
 const fresh = key(2);
-const names = (...keys: readonly Uint8Array[]): readonly string[] => keys.map(toBase64);
+const names = (...keys: readonly Uint8Array[]): readonly string[] => keys.map((bytes) => bytes.toBase64());
 const host = (name: string): string => `10.0.0.${name.charCodeAt(0) - 96}`;
 
 interface Started {
@@ -257,7 +257,7 @@ describe("keyring query responses", () => {
     lossy = true;
     assert.equal(await world.settle(outcome(a.pool.keys("list"))), "3/4 nodes reported success");
     const relayed = await world.settle(a.pool.keys("list", undefined, { relayFactor: 2 }));
-    assert.deepEqual([relayed.responses, relayed.keys], [4, { [toBase64(old)]: 4 }]);
+    assert.deepEqual([relayed.responses, relayed.keys], [4, { [old.toBase64()]: 4 }]);
   });
 });
 

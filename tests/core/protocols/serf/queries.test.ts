@@ -1,5 +1,5 @@
 import { createRandom, seedOf } from "../../../../adapters/ports/portable/crypto/random.ts";
-import { emptyBytes, toBase64, toHex, utf8 } from "../../../../core/base/bytes.ts";
+import { emptyBytes, utf8 } from "../../../../core/base/bytes.ts";
 import { consulProtocolVersions, serfDefaults } from "../../../../core/protocols/serf/config.ts";
 import {
   applyKeyRequest,
@@ -180,15 +180,15 @@ describe("the keys of a pool", () => {
     const { world, all } = await agents(3, () => [key(1)]);
     const [first] = all as [(typeof all)[0]];
     const { pool } = first;
-    assert.deepEqual((await world.settle(pool.keys("list"))).keys, { [toBase64(key(1))]: 3 });
+    assert.deepEqual((await world.settle(pool.keys("list"))).keys, { [key(1).toBase64()]: 3 });
     await world.settle(pool.keys("install", key(2)));
     await world.settle(pool.keys("use", key(2)));
     await world.settle(pool.keys("remove", key(1)));
     const summary = await world.settle(pool.keys("list"));
-    assert.deepEqual([summary.keys, summary.primaryKeys], [{ [toBase64(key(2))]: 3 }, { [toBase64(key(2))]: 3 }]);
+    assert.deepEqual([summary.keys, summary.primaryKeys], [{ [key(2).toBase64()]: 3 }, { [key(2).toBase64()]: 3 }]);
     await world.pass(30_000);
     for (const { pool, events } of all) {
-      assert.deepEqual(pool.ownKeys(), [toBase64(key(2))]);
+      assert.deepEqual(pool.ownKeys(), [key(2).toBase64()]);
       assert.equal(events.filter((event) => event.kind === "keys").length, 3);
       assert.ok(pool.members().every((member) => member.status === "alive"));
     }
@@ -236,12 +236,12 @@ describe("the keys of a pool", () => {
       const keys = Object.keys(summary.keys);
       const [primaryKey] = Object.keys(summary.primaryKeys) as [string];
       const encoded = encodeKeyResponse({ result: true, message: "", keys, primaryKey }, () => true);
-      assert.equal(toHex(encoded), toHex(response.payload));
+      assert.equal(encoded.toHex(), response.payload.toHex());
     }
   });
 
   it("encodeKeyResponse truncates a key list that does not fit and reports the truncation", () => {
-    const keys = Array.from({ length: 60 }, (_, fill) => toBase64(key(fill)));
+    const keys = Array.from({ length: 60 }, (_, fill) => key(fill).toBase64());
     const fits = (payload: Uint8Array) => payload.length <= 500;
     const encoded = encodeKeyResponse({ result: true, message: "", keys, primaryKey: keys[0] as string }, fits);
     assert.ok(fits(encoded));

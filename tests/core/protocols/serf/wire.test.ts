@@ -1,4 +1,4 @@
-import { type Bytes, toHex, utf8 } from "../../../../core/base/bytes.ts";
+import { type Bytes, utf8 } from "../../../../core/base/bytes.ts";
 import { Malformed } from "../../../../core/formats/codec/msgpack.ts";
 import { sourceFromBytes } from "../../../../core/formats/codec/value-stream.ts";
 import {
@@ -39,8 +39,8 @@ describe("Serf's messages", () => {
   for (const { file, payload } of payloads) {
     it(`the Serf message in ${file} round-trips byte for byte`, () => {
       const message = decodeSerf(payload);
-      assert.equal(toHex(encodeSerf(message)), toHex(payload));
-      if (message.kind === "relay") assert.equal(toHex(encodeSerf(decodeSerf(message.inner))), toHex(message.inner));
+      assert.equal(encodeSerf(message).toHex(), payload.toHex());
+      if (message.kind === "relay") assert.equal(encodeSerf(decodeSerf(message.inner)).toHex(), message.inner.toHex());
     });
   }
 
@@ -48,13 +48,13 @@ describe("Serf's messages", () => {
     it(`the Serf push/pull state in ${vector.file} round-trips byte for byte`, async () => {
       const message = await readStream(sourceFromBytes(bytesOf(vector.hex)), optionsFor(vector));
       assert.ok(message?.kind === "pushPull");
-      assert.equal(toHex(encodeState(decodeState(message.userState))), toHex(message.userState));
+      assert.equal(encodeState(decodeState(message.userState)).toHex(), message.userState.toHex());
     });
   }
 
   it("encodeTags and decodeTags use Serf's format, and meta without the magic byte is read as the role", () => {
-    assert.equal(toHex(encodeTags({})), "ff80");
-    assert.equal(toHex(encodeTags({ extra: "yes" })), "ff81a56578747261a3796573");
+    assert.equal(encodeTags({}).toHex(), "ff80");
+    assert.equal(encodeTags({ extra: "yes" }).toHex(), "ff81a56578747261a3796573");
     assert.deepEqual(decodeTags(encodeTags({ role: "db", "": "empty" })), { role: "db", "": "empty" });
     assert.deepEqual(decodeTags(utf8("web")), { role: "web" });
     assert.deepEqual(decodeTags(undefined), { role: "" });
@@ -66,7 +66,7 @@ describe("Serf's messages", () => {
     assert.ok(ack?.kind === "ack" && ack.payload !== undefined);
     const coordinate = decodeCoordinate(ack.payload);
     assert.equal(coordinate?.vec.length, 8);
-    assert.equal(toHex(encodeCoordinate(coordinate)), toHex(ack.payload));
+    assert.equal(encodeCoordinate(coordinate).toHex(), ack.payload.toHex());
     assert.equal(decodeCoordinate(Uint8Array.of(2, ...ack.payload.subarray(1))), undefined);
     assert.equal(decodeCoordinate(encodeCoordinate({ ...coordinate, vec: [1] })), undefined);
     assert.equal(decodeCoordinate(encodeCoordinate({ ...coordinate, height: Number.NaN })), undefined);

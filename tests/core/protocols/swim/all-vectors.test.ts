@@ -4,7 +4,7 @@
  * test contains the number of recordings of each kind, so that none can be skipped unnoticed.
  */
 
-import { type Bytes, concat, emptyBytes, toHex, utf8 } from "../../../../core/base/bytes.ts";
+import { type Bytes, concat, emptyBytes, utf8 } from "../../../../core/base/bytes.ts";
 import { Fields } from "../../../../core/formats/codec/fields.ts";
 import {
   decode,
@@ -41,7 +41,7 @@ type Check = (vector: Vector) => boolean | void | Promise<boolean | void>;
 const open = new Keyring();
 const sealerOf = (vector: Vector) => ({ crypto: platformCrypto, keyring: new Keyring(keysOf(vector)) });
 const plainly = { crypto: platformCrypto, keyring: open };
-const same = (ours: Bytes, recorded: Bytes): void => assert.equal(toHex(ours), toHex(recorded));
+const same = (ours: Bytes, recorded: Bytes): void => assert.equal(ours.toHex(), recorded.toHex());
 
 /**
  * The content inside encryption, checksum and compression. The recorder kept it for encryption and
@@ -62,7 +62,7 @@ function datagram(vector: Vector): boolean {
   assert.deepEqual(errors, []);
   assert.ok(messages.length > 0);
   assert.equal(
-    toHex(packPacket(messages.map(encodeMessage), { checksum: false, compress: false, sealer: plainly })),
+    packPacket(messages.map(encodeMessage), { checksum: false, compress: false, sealer: plainly }).toHex(),
     innermost(vector),
   );
   for (const message of messages) carried(vector, message);
@@ -129,7 +129,7 @@ async function stream(vector: Vector): Promise<boolean> {
   const options = { sealer: sealerOf(vector), compress: true, verifyIncoming: true };
   const message = await readStream(sourceFromBytes(bytesOf(vector.hex)), options);
   assert.ok(message !== undefined);
-  assert.equal(toHex(finish(encodeStream(message, { sealer: plainly, compress: false }))), innermost(vector));
+  assert.equal(finish(encodeStream(message, { sealer: plainly, compress: false })).toHex(), innermost(vector));
   if (message.kind === "pushPull") {
     for (const { meta } of message.members) tags(meta);
     if (/-(serf|consul)-/.test(vector.file)) same(encodeState(decodeState(message.userState)), message.userState);

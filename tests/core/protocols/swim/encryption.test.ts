@@ -3,7 +3,7 @@
  * get lost.
  */
 
-import { type Bytes, concat, emptyBytes, toHex } from "../../../../core/base/bytes.ts";
+import { type Bytes, concat, emptyBytes } from "../../../../core/base/bytes.ts";
 import { messageOf } from "../../../../core/base/errors/errors.ts";
 import { BudgetedByteSource, ByteBudget } from "../../../../core/formats/codec/byte-budget.ts";
 import { Malformed } from "../../../../core/formats/codec/msgpack.ts";
@@ -38,7 +38,7 @@ describe("gossip encryption", () => {
         fc.property(content, content, fc.nat(5), (plain, extra, others) => {
           const keyring = new Keyring([...ring(others).keys, key]);
           const opened = open({ ...sealer, keyring }, sealing(plain, extra), extra);
-          assert.equal(toHex(opened ?? Uint8Array.of(1, 2, 3)), toHex(plain));
+          assert.equal((opened ?? Uint8Array.of(1, 2, 3)).toHex(), plain.toHex());
         }),
       );
     });
@@ -71,7 +71,7 @@ describe("gossip encryption", () => {
         assert.equal(cut?.length, isPadded ? plain.length - padding : undefined);
         const older = sealOld(plain, emptyBytes);
         older[0] = 1;
-        assert.equal(toHex(open(sealer, older, emptyBytes)?.subarray(0, plain.length) ?? emptyBytes), toHex(plain));
+        assert.equal((open(sealer, older, emptyBytes)?.subarray(0, plain.length) ?? emptyBytes).toHex(), plain.toHex());
       }),
     );
     const evil = (padding: number) => sealOld(new Uint8Array(16), emptyBytes, padding);
@@ -89,7 +89,7 @@ describe("gossip encryption", () => {
   });
 
   it("gossip encryption uses a fresh nonce for each message", () => {
-    const nonces = new Set(Array.from({ length: 1000 }, () => toHex(seal(sealer, key, emptyBytes, emptyBytes).subarray(1, 13))));
+    const nonces = new Set(Array.from({ length: 1000 }, () => seal(sealer, key, emptyBytes, emptyBytes).subarray(1, 13).toHex()));
     assert.equal(nonces.size, 1000);
   });
 });

@@ -1,4 +1,4 @@
-import { type Bytes, toHex } from "../../../../core/base/bytes.ts";
+import type { Bytes } from "../../../../core/base/bytes.ts";
 import { Malformed } from "../../../../core/formats/codec/msgpack.ts";
 import { sourceFromBytes } from "../../../../core/formats/codec/value-stream.ts";
 import { Keyring } from "../../../../core/protocols/swim/keyring.ts";
@@ -47,7 +47,7 @@ describe("gossip packets", () => {
         compress: false,
         sealer: { crypto: platformCrypto, keyring: open },
       });
-      assert.equal(toHex(plain), innermost(vector));
+      assert.equal(plain.toHex(), innermost(vector));
       // Through all layers of this program, and back.
       const packed = packPacket(messages.map(encodeMessage), { checksum: true, compress: true, sealer });
       assert.deepEqual(openPacket(packed, { sealer, verifyIncoming: true }), { messages, errors: [] });
@@ -58,14 +58,14 @@ describe("gossip packets", () => {
     const [vector] = vectors(/012-ml-alive-crc/) as [Vector];
     const { messages } = openPacket(bytesOf(vector.hex), { sealer: sealerOf(vector), verifyIncoming: true });
     const packed = packPacket(messages.map(encodeMessage), { checksum: true, compress: false, sealer: sealerOf(vector) });
-    assert.equal(toHex(packed), vector.hex);
+    assert.equal(packed.toHex(), vector.hex);
   });
 
   it("packPacket reproduces a recorded compressed memberlist packet byte for byte", () => {
     const [vector] = vectors(/020-ml-crc-compress-compound\.json/) as [Vector];
     const { messages } = openPacket(bytesOf(vector.hex), { sealer: sealerOf(vector), verifyIncoming: true });
     const packed = packPacket(messages.map(encodeMessage), { checksum: true, compress: true, sealer: sealerOf(vector) });
-    assert.equal(toHex(packed), vector.hex);
+    assert.equal(packed.toHex(), vector.hex);
   });
 
   it("openPacket drops a gossip packet with a wrong checksum", () => {
@@ -154,7 +154,7 @@ describe("gossip streams", () => {
       const message = await readStream(sourceFromBytes(bytesOf(vector.hex)), { sealer, compress: true, verifyIncoming: true });
       assert.ok(message);
       const plain = finish(encodeStream(message, { sealer: { crypto: platformCrypto, keyring: open }, compress: false }));
-      assert.equal(toHex(plain), innermost(vector));
+      assert.equal(plain.toHex(), innermost(vector));
       const again = finish(encodeStream(message, { sealer, compress: true }));
       assert.deepEqual(await readStream(sourceFromBytes(again), { sealer, compress: true, verifyIncoming: true }), message);
     });

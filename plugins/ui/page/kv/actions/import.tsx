@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { fileText, toBase64 } from "../../../../../core/base/bytes.ts";
+import { fileText } from "../../../../../core/base/bytes.ts";
 import { messageOf } from "../../../../../core/base/errors/errors.ts";
 import type { ImportEntry } from "../../../../shared/kv-export-file.ts";
 import { chooseFile } from "../../base/choose-file.ts";
@@ -29,7 +29,7 @@ export async function importFile(): Promise<void> {
     throw new Error(`${t.badFile(source)} ${displayName(messageOf(error))}`);
   }
 
-  const pairs = entries.map(({ key, flags, value }) => ({ Key: key, Flags: flags, Value: toBase64(value) }));
+  const pairs = entries.map(({ key, flags, value }) => ({ Key: key, Flags: flags, Value: value.toBase64() }));
   const writes = neededWrites(pairs, await readExisting(pairs.map(({ Key }) => Key)));
   openDialog(<Preview action="import" source={source} count={pairs.length} writes={writes} />);
 }

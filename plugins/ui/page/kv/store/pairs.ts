@@ -1,5 +1,5 @@
 /** Keys with their values, and the names of keys. */
-import { type Bytes, emptyBytes, fromBase64, toBase64, utf8 } from "../../../../../core/base/bytes.ts";
+import { type Bytes, emptyBytes, fromBase64, utf8 } from "../../../../../core/base/bytes.ts";
 
 export interface Pair {
   readonly Key: string;
@@ -36,7 +36,7 @@ export function textOf(pair: Pick<Pair, "Value">): string | undefined {
 }
 
 export function textToBase64(text: string): string {
-  return toBase64(utf8(text));
+  return utf8(text).toBase64();
 }
 
 export function haveSameContent(left: Pair, right: Pair): boolean {

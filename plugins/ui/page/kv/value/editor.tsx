@@ -1,5 +1,4 @@
 import { useLayoutEffect, useMemo } from "preact/hooks";
-import { toBase64 } from "../../../../../core/base/bytes.ts";
 import { chooseFile } from "../../base/choose-file.ts";
 import { useKeys } from "../../base/keyboard.ts";
 import { Button, discardDraft, runAndNotifyOnError } from "../../parts/parts.ts";
@@ -94,7 +93,7 @@ async function loadFile(path: string): Promise<void> {
   const drafts = keyDrafts();
   const file = await chooseFile();
   if (file === undefined) return;
-  const content = contentOf({ Value: toBase64(await readBoundedFile(file)) });
+  const content = contentOf({ Value: (await readBoundedFile(file)).toBase64() });
   const draft = drafts.get(path);
   if (draft === undefined) return;
 

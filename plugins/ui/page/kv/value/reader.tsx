@@ -1,6 +1,5 @@
 import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
-import { toHex } from "../../../../../core/base/bytes.ts";
 import { useCommands } from "../../base/commands.ts";
 import { download } from "../../base/download.ts";
 import { shellQuote } from "../../base/messages.ts";
@@ -78,7 +77,7 @@ const signatures = {
 };
 
 export function BinaryValue({ pair, children }: { pair: Pick<Pair, "Value">; children?: ComponentChildren }) {
-  const start = toHex(bytesOf(pair).subarray(0, 4));
+  const start = bytesOf(pair).subarray(0, 4).toHex();
   const type = Object.entries(signatures).find(([, signature]) => start.startsWith(signature))?.[0];
   return (
     <Empty icon="file" title={t.binary}>
