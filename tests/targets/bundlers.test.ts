@@ -63,7 +63,7 @@ for (const [, bundler = "", name = ""] of rows) {
     const plugins = runtime.target === "server" ? ["plain running", "typed running"] : [];
     assert.deepEqual(JSON.parse(report), {
       client: { text: "hello", fetched: "hello", url: "http://store/v1/kv/greeting?raw" },
-      agent: { text: "hello", certificate, snapshot: compressionStatus, ui: compressionStatus, plugins },
+      agent: { text: "hello", certificate, snapshot: compressionStatus, ui: 200, plugins },
     });
   });
 }
