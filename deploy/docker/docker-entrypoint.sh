@@ -1,6 +1,6 @@
 #!/bin/sh
 # The entry point of the container image. It takes the commands and variables of HashiCorp's image;
-# docs/guides/container.md describes them. The command replaces this shell, so it gets all signals.
+# docs/guides/installing.md describes them. The command replaces this shell, so it gets all signals.
 set -eu
 data=${CONSUL_DATA_DIR:-/consul/data}
 config=${CONSUL_CONFIG_DIR:-/consul/config}

@@ -1,4 +1,4 @@
-# Three servers and a client agent, without TLS and ACLs. docs/guides/container.md shows how to
+# Three servers and a client agent, without TLS and ACLs. docs/guides/installing.md shows how to
 # build the image. After `docker compose up`, the web UI is at http://localhost:8500.
 
 x-server: &server

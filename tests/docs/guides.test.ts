@@ -21,7 +21,6 @@ const guides = [
   "monitoring",
   "prepared-queries",
   "python",
-  "rendezvous",
   "secure-cluster",
   "services",
   "sizing",

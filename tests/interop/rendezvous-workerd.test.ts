@@ -55,7 +55,7 @@ describe("the rendezvous server in a Durable Object", () => {
   });
 
   it("two agents join through the rendezvous guide's example worker in workerd", async (test) => {
-    const listing = /\/\/ worker\.js\n(.*?)```/s.exec(readFileSync(join(root, "docs/guides/rendezvous.md"), "utf8"))?.[1];
+    const listing = /\/\/ worker\.js\n(.*?)```/s.exec(readFileSync(join(root, "docs/guides/auto-join.md"), "utf8"))?.[1];
     const host = await startWorkerd(folderWith(listing ?? assert.fail("no listing")));
     test.after(host.kill);
     const env = { CONSUL_RENDEZVOUS_ADMIN_TOKEN: suiteOptions.adminToken };

@@ -1,4 +1,4 @@
-/** `consul rendezvous` and `consul agent -atlas-join`, as docs/guides/rendezvous.md has them. */
+/** `consul rendezvous` and `consul agent -atlas-join`, as docs/guides/auto-join.md has them. */
 import { once } from "node:events";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";

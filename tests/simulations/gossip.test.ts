@@ -1,4 +1,4 @@
-/** Gossip in large pools gives the results that docs/internals/simulator.md lists. */
+/** Gossip in large pools gives the results that docs/internals/testing.md lists. */
 import { gossipMain } from "../simulator/gossip/command.ts";
 import {
   broadcasting,

@@ -1,4 +1,4 @@
-/** The entry point of the container image, with each form of docs/guides/container.md. */
+/** The entry point of the container image, with each form of docs/guides/installing.md. */
 import { chmodSync, mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { before } from "node:test";

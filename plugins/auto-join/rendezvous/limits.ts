@@ -1,4 +1,4 @@
-/** The bounds of a rendezvous server. docs/guides/rendezvous.md explains each. */
+/** The bounds of a rendezvous server. */
 
 import type { Millis } from "../../../core/base/types/ids.ts";
 import { formatIp, parseUnmappedIp } from "../../../core/formats/go/ip.ts";

@@ -8,7 +8,7 @@
  *   at last   the clients' history must be linearizable (history.ts)
  *
  * The same seed gives the same history, event by event, on every JavaScript engine. Whole agents
- * over virtual ports are in ../world.ts. docs/internals/simulator.md describes both.
+ * over virtual ports are in ../world.ts. docs/internals/testing.md describes both.
  *
  * Tests are in tests/simulations. They also measure the simulator: errors are planted in the source
  * while it is bundled (tests/simulations/mutants.ts), and the simulator must find each of them. On
