@@ -6,7 +6,7 @@ import { assert } from "../../base/errors/errors.ts";
 import type { Millis } from "../../base/types/ids.ts";
 import type { Json, JsonObject } from "../../base/types/json.ts";
 import { parseDuration } from "../../formats/go/duration.ts";
-import { jsonArray, jsonBase64, jsonMap, jsonWithSortedKeys } from "../../formats/go/json-write.ts";
+import { jsonArray, jsonBase64, jsonMap, jsonObject, jsonWithSortedKeys } from "../../formats/go/json-write.ts";
 import { type Shape, zeroOf } from "../../formats/schema/schema.ts";
 
 /** `value` is in the stored form. */
@@ -20,7 +20,7 @@ export function stringifyByShape(shape: Shape, value: Json = zeroOf(shape)): str
   if (shape.kind !== "struct") return jsonWithSortedKeys(value);
   const members = value as JsonObject;
   const shown = Object.entries(shape.fields).filter(([name, field]) => field.isAlwaysShown || members[name] !== undefined);
-  return `{${shown.map(([name, field]) => `"${name}":${stringifyByShape(field, members[name])}`).join(",")}}`;
+  return jsonObject(Object.fromEntries(shown.map(([name, field]) => [name, stringifyByShape(field, members[name])])));
 }
 
 export function millisOf(storedDuration: Json): Millis {

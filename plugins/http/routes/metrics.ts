@@ -54,7 +54,7 @@ function labelsJson(labels: MetricLabels): string {
 }
 
 function gaugeJson({ name, labels, value }: MetricGauge): string {
-  return `{"Name":${jsonString(name)},"Value":${shortest(value)},"Labels":${labelsJson(labels)}}`;
+  return jsonObject({ Name: jsonString(name), Value: shortest(value), Labels: labelsJson(labels) });
 }
 
 function aggregateJson({ name, labels, count, sum, min, max, sumOfSquares }: MetricAggregate, seconds: number): string {
