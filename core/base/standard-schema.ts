@@ -34,11 +34,15 @@ export async function validate<Output>(schema: StandardSchema<Output>, input: un
   const result = await schema["~standard"].validate(input);
   if (!result.issues) return result.value;
 
-  const issues = [...result.issues].slice(0, issuesShownMax);
-  throw new Error(issues.map((issue) => describeIssue(issue, name)).join("; "));
+  throw errorOfIssues(result.issues, name);
 }
 
-function describeIssue({ path = [], message }: SchemaIssue, name: string): string {
-  const keys = Array.from(path, (segment) => String(typeof segment === "object" ? segment.key : segment));
-  return `${[name, ...keys].join(".")}: ${message}`;
+export function errorOfIssues(issues: readonly SchemaIssue[], name: string): Error {
+  const shown = [...issues].slice(0, issuesShownMax);
+  return new Error(shown.map((issue) => `${[name, ...keysOf(issue)].join(".")}: ${issue.message}`).join("; "));
+}
+
+/** The keys that lead to the wrong value. */
+export function keysOf({ path = [] }: SchemaIssue): readonly string[] {
+  return Array.from(path, (segment) => String(typeof segment === "object" ? segment.key : segment));
 }

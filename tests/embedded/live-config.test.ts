@@ -46,6 +46,28 @@ describe("liveConfig", () => {
     assert.deepEqual([await changes.next(), config.value], [{ port: 2 }, { port: 2 }]);
   });
 
+  it("liveConfig gives the text as it was typed where the schema wants text, without a final line break", async () => {
+    await using agent = await createAgent();
+    const { kv } = agent.consul;
+    const stored = { version: "1.10", id: "12345678901234567890\n", "db/name": "true", mode: "b\r\n", ratio: "0.50\n" };
+    for (const [key, text] of Object.entries(stored)) await kv.put(`app/${key}`, text);
+    const text = z.string();
+    const schema = z.object({
+      version: text,
+      id: text,
+      db: z.object({ name: text }),
+      mode: z.enum(["b"]),
+      ratio: z.number().max(1),
+    });
+    const errors = calls<ConsulError>();
+    using config = await agent.consul.liveConfig("app/", schema, { onError: errors.listener });
+    assert.deepEqual(config.value, { version: "1.10", id: "12345678901234567890", db: { name: "true" }, mode: "b", ratio: 0.5 });
+    assert.equal((await agent.consul.liveConfig("app/version", v.string())).value, "1.10");
+
+    await kv.put("app/ratio", "2");
+    assert.match((await errors.next()).message, /^Invalid configuration at app\.ratio: Too big[^;]*$/);
+  });
+
   it("liveConfig turns a prefix into nested objects of JSON and text, and rejects a key that is also a folder", async () => {
     await using agent = await createAgent();
     const stored = { "": "", "db/": "", "db/port": "80", "db/host": "a.example", version: '"1.0"', "__proto__/on": "true" };

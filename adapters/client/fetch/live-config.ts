@@ -1,13 +1,13 @@
 /** `liveConfig`: a value that follows a key or a prefix, and that a schema checks. */
 import { callback, nonEmpty, type Rules, rule } from "../../../core/base/argument-rules.ts";
 import { messageOf } from "../../../core/base/errors/message.ts";
-import { isStandardSchema, type StandardSchema, validate } from "../../../core/base/standard-schema.ts";
+import { isStandardSchema, type StandardSchema } from "../../../core/base/standard-schema.ts";
 import { parseArgument, parseOptions } from "../arguments.ts";
-import type { Entry } from "../entry.ts";
 import { ConsulError } from "../errors.ts";
 import type { Kv } from "../kv.ts";
 import { type ReadOptions, readRules } from "../options.ts";
 import type { Watch } from "../watch.ts";
+import { parseStored, type Stored } from "./stored-config.ts";
 
 /** The options of `liveConfig`. */
 export interface LiveConfigOptions<Config> extends ReadOptions {
@@ -35,9 +35,6 @@ interface LiveConfigContext {
   readonly report: (error: unknown) => void;
 }
 
-/** What the watch of a key or of a prefix yields. */
-type Stored = Entry | undefined | readonly Entry[];
-
 const optionRules: Rules<LiveConfigOptions<unknown>> = { ...readRules, onChange: callback, onError: callback };
 const schemaRule = rule<object>("a Standard Schema, such as one of Zod, Valibot or ArkType", isStandardSchema);
 
@@ -57,7 +54,7 @@ export async function liveConfig<Config>(
 
   async function check(stored: Stored): Promise<Config> {
     try {
-      return await validate(schema, inputOf(key, stored), isPrefix ? key.slice(0, -1) : key);
+      return await parseStored(schema, key, stored);
     } catch (cause) {
       const subject = stored === undefined ? "Missing configuration" : "Invalid configuration";
       throw new ConsulError("bad-request", `${subject} at ${messageOf(cause)}`, { cause });
@@ -129,35 +126,4 @@ export async function liveConfig<Config>(
 
 function contentOf(stored: Stored): string {
   return JSON.stringify([stored ?? []].flat().map(({ key, text }) => [key, text]));
-}
-
-/** What the schema gets. */
-function inputOf(key: string, stored: Stored): unknown {
-  if (stored === undefined) return undefined;
-  return "text" in stored ? decode(stored) : objectOf(key, stored);
-}
-
-/** The reverse of `kv.put`, which stores text as it is, and everything else as JSON. */
-function decode({ text }: Entry): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return text;
-  }
-}
-
-/** Turns each folder below `prefix` into an object. */
-function objectOf(prefix: string, entries: readonly Entry[]): Record<string, unknown> {
-  // The web UI stores a folder as an empty key with the folder's name.
-  const children = entries.filter(({ key }) => key !== prefix);
-  const groups = Map.groupBy(children, ({ key }) => key.slice(prefix.length).split("/", 1)[0]!);
-  const fields = Array.from(groups, ([name, group]) => [name, fieldOf(prefix + name, group)]);
-  return Object.fromEntries(fields);
-}
-
-function fieldOf(path: string, entries: readonly Entry[]): unknown {
-  const own = entries.find(({ key }) => key === path);
-  if (own === undefined) return objectOf(`${path}/`, entries);
-  if (entries.length > 1) throw new Error(`${path}: this is both a key and a folder. Delete one of them`);
-  return decode(own);
 }
