@@ -1,7 +1,7 @@
 /** The types of warnings about an agent's configuration, and its services and checks. */
 import { agentTokenInvalid, catalogSyncFailing, noLeaderWarnings } from "./network.ts";
 import { pluginFailed } from "./plugins.ts";
-import { restartAdvice } from "./procedures.ts";
+import { procedures, restartAdvice } from "./procedures.ts";
 import type { WarningType } from "./warnings.ts";
 
 // A warning without a delay describes a state that does not resolve by itself.
@@ -26,8 +26,8 @@ export const encryptOutdated: WarningType = {
   code: "encrypt-outdated",
   severity: "warning",
   summary: "The setting `encrypt` is not the gossip key in use, so a new or restored agent with this configuration cannot join.",
-  remedy:
-    "Set `encrypt` to the key that `consul keyring -list-primary` shows on a server, also in your backups, and run consul reload.",
+  remedy: `Set \`encrypt\` to the key that \`consul keyring -list-primary\` shows on a server, also in your backups, and run consul reload. If it is that key already, this agent has missed a rotation: see ${procedures.repairGossipKey}.`,
+  delay: 0,
 };
 
 export const registrationNotLoaded: WarningType = {

@@ -7,6 +7,7 @@ export const procedures = {
   enableTls: "docs/guides/secure-running-cluster.md#enable-tls",
   enableAcls: "docs/guides/secure-running-cluster.md#enable-acls",
   rotateGossipKey: "docs/guides/rotation.md#rotate-the-gossip-key",
+  repairGossipKey: "docs/guides/troubleshooting.md#gossip-key-mismatch",
   repairWanKey: "docs/guides/troubleshooting.md#wan-key-mismatch",
   replaceCa: "docs/guides/rotation.md#replace-the-ca",
   restart: "docs/guides/operating.md#restart-agents",

@@ -214,6 +214,7 @@ export const commands = { history, diff, restore };
 /** Newest first. */
 type KvVersions = readonly [KvVersion, ...KvVersion[]];
 
+const howToNameTree = '\nFor the keys below a prefix, use "kv history" or "kv restore" with -recurse.';
 const howToEnable = '\nEarlier versions are kept only after "consul kv history -enable PREFIX".';
 
 /** Throws `CommandError` if the key has no versions, or the cluster keeps none. */
@@ -225,7 +226,8 @@ async function readVersions(api: Api, key: string): Promise<KvVersions> {
   });
   const body = await orFail("Error querying Consul agent", reading);
   const [newest, ...earlier] = Array.isArray(body) ? body.map(versionOf) : [];
-  if (newest === undefined) throw new CommandError(`Error! No key exists, and no version is kept, at: ${key}${howToEnable}`);
+  if (newest === undefined)
+    throw new CommandError(`Error! No key exists, and no version is kept, at: ${key}${howToNameTree}${howToEnable}`);
   return [newest, ...earlier];
 }
 

@@ -152,7 +152,10 @@ async function requireTrust(context: CliContext, { folder }: Holder, authority: 
 /** Repeating the command for a server must not pass for a change of its address. */
 function requireAddress({ folder, dnsNames = [], ipAddresses = [] }: Holder, { address }: Server): void {
   if ([...dnsNames, ...ipAddresses].includes(address)) return;
-  throw new CommandError(`${folder} is for a server at another address. To reuse its name, move it elsewhere first.`);
+  throw new CommandError(
+    `${folder} is for a server at another address than ${address}. To reuse its name, move it elsewhere first.\n` +
+      "To renew the existing certificates, give no arguments.",
+  );
 }
 
 interface NewServer {

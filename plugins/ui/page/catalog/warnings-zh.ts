@@ -142,10 +142,10 @@ export const translations: Readonly<Record<string, WarningTranslation>> = {
     remedy: "请确认源集群可达且有领导者，并且 follow 配置块中的令牌有效。",
   },
   "encrypt-outdated": {
-    source: "ac4b42b5",
+    source: "3210b2e4",
     summary: "配置项 `encrypt` 不是当前使用的 gossip 密钥，因此使用此配置的新代理或恢复的代理无法加入集群。",
     remedy:
-      "请将 `encrypt`（包括备份中的）改为在服务器上运行 `consul keyring -list-primary` 所显示的密钥，然后运行 consul reload。",
+      "请将 `encrypt`（包括备份中的）改为在服务器上运行 `consul keyring -list-primary` 所显示的密钥，然后运行 consul reload。如果已经是该密钥，说明此代理错过了一次轮换，请参阅 docs/guides/troubleshooting.md#gossip-key-mismatch。",
   },
   "gossip-key-mismatch": {
     source: "f2c70fa9",
