@@ -12,6 +12,7 @@ import { featurePlugins } from "../../adapters/composition/features.ts";
 import { agentInternalsOf } from "../../adapters/composition/internals/internals.ts";
 import { buildRuntime, type Factories } from "../../adapters/ports/portable/factories.ts";
 import type { HostedRuntime } from "../../adapters/ports/portable/hosted-runtime.ts";
+import { webCrypto } from "../../adapters/runtimes/web/crypto.ts";
 import { webFactories } from "../../adapters/runtimes/web/runtime.ts";
 import { network } from "../../core/agent/network.ts";
 import type { Bytes } from "../../core/base/bytes.ts";
@@ -62,7 +63,7 @@ export async function startCluster(clock: Clock): Promise<Cluster> {
   };
   const preset: Preset = {
     createRuntime(options) {
-      const factories: Factories<HostedRuntime> = { ...webFactories(options), clock: () => clock };
+      const factories: Factories<HostedRuntime> = { ...webFactories(options, webCrypto), clock: () => clock };
       return buildRuntime(factories, options.container);
     },
     network,

@@ -2,7 +2,7 @@
 import { build } from "esbuild";
 import { common } from "../build/options.mjs";
 
-/** About 25 % above the actual size. The limit only catches an accidental import. */
+/** The limit catches an accidental import. */
 const bytesMax = 1_500_000;
 const gossipBytesMax = 2_000;
 const gossipFolders = ["core/protocols/swim/", "core/protocols/serf/"];

@@ -29,6 +29,7 @@ import { createClock } from "../web/clock.ts";
 import { fetchClient } from "../web/http-client.ts";
 import { webFactories } from "../web/runtime.ts";
 import { withoutCompression } from "../web/uncompressed.ts";
+import { edgeCrypto } from "./crypto.ts";
 import { OnDemandAgent } from "./on-demand-agent.ts";
 import type { DurableObjectContext } from "./platform.ts";
 import { agentDefaults, type ConsulVariables, httpTokenFromEnv, localConfigFromEnv } from "./settings.ts";
@@ -121,7 +122,7 @@ export class Consul {
         {
           createRuntime(runtimeOptions) {
             const factories: Factories<HostedRuntime> = {
-              ...webFactories({ ...runtimeOptions, openStore }),
+              ...webFactories({ ...runtimeOptions, openStore }, edgeCrypto),
               alarms: () => alarms,
               httpClient: ({ clock }) => ({
                 ...fetchClient(clock, (signal, onWait) => subrequests.take(signal, onWait)),

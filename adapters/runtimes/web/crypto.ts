@@ -8,14 +8,18 @@ import { aesGcm } from "../../ports/portable/crypto/aes-gcm.ts";
 /** `getRandomValues` refuses to fill more. */
 const drawBytesMax = 65_536;
 
-export const webCrypto: Crypto = {
-  ...aesGcm,
-  randomBytes(length) {
-    const bytes = new Uint8Array(length);
-    for (let at = 0; at < length; at += drawBytesMax) crypto.getRandomValues(bytes.subarray(at, at + drawBytesMax));
-    return bytes;
-  },
-  md5: (content) => md5(content),
-  sha256: () => sha256.create(),
-  web: () => crypto as WebCrypto,
-};
+export function createWebCrypto(cipher: Pick<Crypto, "seal" | "open">): Crypto {
+  return {
+    ...cipher,
+    randomBytes(length) {
+      const bytes = new Uint8Array(length);
+      for (let at = 0; at < length; at += drawBytesMax) crypto.getRandomValues(bytes.subarray(at, at + drawBytesMax));
+      return bytes;
+    },
+    md5: (content) => md5(content),
+    sha256: () => sha256.create(),
+    web: () => crypto as WebCrypto,
+  };
+}
+
+export const webCrypto: Crypto = /* @__PURE__ */ createWebCrypto(aesGcm);

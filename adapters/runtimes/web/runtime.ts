@@ -11,7 +11,7 @@
  */
 
 import { AgentError } from "../../../core/base/errors/errors.ts";
-import type { Storage } from "../../../core/ports/mod.ts";
+import type { Crypto, Storage } from "../../../core/ports/mod.ts";
 import { compression } from "../../ports/portable/compression.ts";
 import { createRandom, seedFromBytes } from "../../ports/portable/crypto/random.ts";
 import { buildRuntime, type Factories } from "../../ports/portable/factories.ts";
@@ -31,16 +31,19 @@ export interface WebRuntimeOptions extends RuntimeOptions {
 
 /** Its agent can send requests to other hosts, for HTTP checks and for the plugin "follow". */
 export function createRuntime(options: WebRuntimeOptions): HostedRuntime {
-  const factories: Factories<HostedRuntime> = { ...webFactories(options), httpClient: ({ clock }) => fetchClient(clock) };
+  const factories: Factories<HostedRuntime> = {
+    ...webFactories(options, webCrypto),
+    httpClient: ({ clock }) => fetchClient(clock),
+  };
   return buildRuntime(factories, options.container);
 }
 
-export function webFactories(options: WebRuntimeOptions): Factories<HostedRuntime> {
+export function webFactories(options: WebRuntimeOptions, crypto: Crypto): Factories<HostedRuntime> {
   return {
     ...telemetryFactories(options),
     name: () => "web",
     clock: () => createClock(),
-    crypto: () => webCrypto,
+    crypto: () => crypto,
     random: ({ crypto }) => createRandom(seedFromBytes(crypto.randomBytes(16))),
     host: () => webHost,
     // Vercel's runtime has no compression streams.

@@ -3,6 +3,7 @@
 import { buildRuntime } from "../../../adapters/ports/portable/factories.ts";
 import { openKeyValueStorage } from "../../../adapters/ports/portable/storage/key-value-storage.ts";
 import { deletionsForKeys, type OpenKeyValueStore } from "../../../adapters/ports/portable/storage/key-value-store.ts";
+import { webCrypto } from "../../../adapters/runtimes/web/crypto.ts";
 import { webFactories } from "../../../adapters/runtimes/web/runtime.ts";
 import { collect, entry, stream } from "../../../adapters/testing/test-data.ts";
 import { testKeyValueStore } from "../../../adapters/testing/testing.ts";
@@ -30,7 +31,7 @@ const gaps: Partial<Record<Capability, string>> = {
 
 /** `openStore` may give the same store for every name, because each test empties it. */
 export function runWebContracts(name: string, openStore: OpenKeyValueStore): Promise<readonly Outcome[]> {
-  const runtime = buildRuntime(webFactories({ logSink() {}, logLevel: "error" }));
+  const runtime = buildRuntime(webFactories({ logSink() {}, logLevel: "error" }, webCrypto));
   const subject = { name, runtime, address: "", port: async () => 0, run: (body: () => Promise<void>) => body() };
   for (const contract of [clockContract, randomContract, cryptoContract, logFollowContract]) contract(subject);
   telemetryContract();
