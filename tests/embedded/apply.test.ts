@@ -9,6 +9,7 @@ import { aclApi } from "../support/acl-api.ts";
 import {
   type Consul,
   checkLifecycle,
+  checkRenames,
   consulAt,
   directoryWith,
   editFiles,
@@ -28,6 +29,8 @@ let consul: Consul;
 const as = (token: string, options?: Parameters<typeof consulAt>[2]): Consul => consulAt(String(agent.url), token, options);
 const keysBelow = async (prefix: string) => (await consul("kv", "get", "-recurse", prefix)).stdout.split("\n").filter(Boolean);
 
+const policyId = async (name: string) => (await aclApi(agent.fetch)(`GET policy/name/${name}`)).ID;
+
 async function assertFails(running: Promise<Outcome>, message: RegExp): Promise<void> {
   const { code, stderr } = await running;
   assert.match(stderr, message);
@@ -45,6 +48,9 @@ describe("consul apply", () => {
     await using empty = await createAgent({ config: aclConfig });
     await checkLifecycle(consulAt(String(empty.url), managementSecret));
   });
+
+  it("apply reverts in place the records whose names were changed by hand", () =>
+    checkRenames(String(agent.url), managementSecret));
 
   it("a dry run prints an escaped diff, exits with 2 and writes nothing; a real run reverts the change by hand", async () => {
     const directory = directoryWith("drift", { "kv/drift/a": "one\ntwo\n" });
@@ -110,6 +116,8 @@ describe("consul apply", () => {
       [{ "kv/huge": "x".repeat(600_000) }, /refuses the key huge/],
       [{ "kv.json": [{ key: "a/../b" }] }, /refuses the key a\/\.\.\/b/],
       [{ "roles/r.json": { Policies: [{ Name: "absent" }] } }, /r\.json: neither .* has the policy absent/],
+      [{ "binding-rules/b.json": { AuthMethod: "a", BindType: "role", BindName: "Absent" } }, /b\.json: .* the role absent/],
+      [{ "binding-rules/b.json": { AuthMethod: "a", BindType: "policy", BindName: "absent" } }, /b\.json: .* the policy absent/],
       [{ "config-entries/s.json": { Kind: "service-splitter", Name: "tcp", Splits: [{ Weight: 100 }] } }, /s\.json: .*protocol/],
       [{ "queries/q.json": { Token: "<hidden>", Service: { Service: "web" } } }, /q\.json: Token is "<hidden>"/],
     ];
@@ -125,7 +133,7 @@ describe("consul apply", () => {
     const large = directoryWith("cut", { ...manyKeys, "policies/cut.hcl": "" });
     await summaryOf(consul("apply", small));
 
-    for (const [directory, keyCount] of [[large, 70] as const, [small, 1] as const]) {
+    for (const [directory, keyCount, writeCount] of [[large, 70, 5] as const, [small, 1, 4] as const]) {
       // Each attempt gets one write further.
       let attempts = 0;
       for (let code = 1; code !== 0; attempts++) {
@@ -136,10 +144,22 @@ describe("consul apply", () => {
         ({ code } = await as(managementSecret, { beforeRequest })("apply", "-prune", directory));
         assert.ok(attempts < 5);
       }
-      assert.equal(attempts, 4);
+      assert.equal(attempts, writeCount);
       assert.equal((await keysBelow("cut/")).length, keyCount);
     }
-    assert.deepEqual(await keysBelow("consul-apply/cut/"), ['consul-apply/cut/0:["key cut/0"]']);
+    assert.deepEqual(await keysBelow("consul-apply/cut/"), ['consul-apply/cut/0:{"key cut/0":""}']);
+  });
+
+  it("a run that is cut off has printed only the changes that it has made", async () => {
+    const beforeRequest = ({ method, url }: { method: string; url: string }) => {
+      if (method === "PUT" && url.endsWith("/v1/acl/role")) throw new Error("connection lost");
+    };
+    const directory = directoryWith("log", { "policies/log.hcl": "", "roles/log.json": {}, "kv/log": "" });
+    const { code, stdout } = await as(managementSecret, { beforeRequest })("apply", directory);
+    assert.deepEqual([code, stdout], [1, "+ policy log\n"]);
+
+    await summaryOf(consul("acl", "policy", "update", `-id=${await policyId("log")}`, "-name=log-by-hand"));
+    assert.equal(await summaryOf(consul("apply", directory)), "Applied: 2 created, 1 updated, 0 deleted.");
   });
 
   it("apply does not overwrite a key that changes between its read and its write", async () => {
@@ -178,7 +198,7 @@ describe("consul apply", () => {
       [{ "policies/ci.meta.json": { Datacenters: ["dc2"] } }, /policy ci, .* lose acl:write in dc1/],
       [{ "policies/ci.hcl": "", "policies/ci-more.hcl": "", "roles/ci.json": {} }, /Refusing to update the policy ci/],
       [{ "roles/ci.json": { Policies: [{ Name: "ci-more" }] } }, /update the role ci, .* lose acl:write/],
-      [{ "roles/ci.json": null }, /delete the role ci/],
+      [{ "roles/ci.json": null }, /it needs the role ci, which -prune would delete/],
       [{ "binding-rules/ci.json": { ...rule, Selector: "value.branch == other" } }, /update the binding-rule .* next login/],
       [{ "binding-rules/ci.json": null }, /delete the binding-rule/],
       [{ "auth-methods/ci.json": { Type: "jwt", Config: { ...jwtConfig, BoundIssuer: "x" } } }, /update the auth-method ci/],
@@ -208,6 +228,68 @@ describe("consul apply", () => {
     await call("PUT binding-rule", { ...rule, BindName: "foreign" });
     editFiles(directory, { "auth-methods": null, "binding-rules": null });
     await assertFails(consul("apply", "-prune", directory), /would also delete binding rules that are not pruned/);
+  });
+
+  it("apply renames a policy back, unless another one has taken its name, and prunes it under any name", async () => {
+    const call = aclApi(agent.fetch);
+    await call("PUT policy", { Name: "taken" });
+    const ID = await policyId("taken");
+    const directory = directoryWith("taken", { "kv/taken": "", "policies/taken.hcl": "" });
+    assert.equal(await summaryOf(consul("apply", directory)), "Applied: 1 created, 0 updated, 0 deleted.");
+
+    await call(`PUT policy/${ID}`, { Name: "taken-old" });
+    const other = await call("PUT policy", { Name: "taken" });
+    await assertFails(consul("apply", directory), /policy taken was renamed to taken-old/);
+
+    editFiles(directory, { policies: null });
+    assert.equal(await summaryOf(consul("apply", "-prune", directory)), "Applied: 0 created, 0 updated, 1 deleted.");
+    await assert.rejects(call(`GET policy/${ID}`));
+    assert.equal(await policyId("taken"), other.ID);
+  });
+
+  it("apply refuses to revert a renamed policy if its own token would be locked out", async () => {
+    const call = aclApi(agent.fetch);
+    const directory = directoryWith("self", { "policies/self.hcl": "" });
+    await summaryOf(consul("apply", directory));
+    const ID = await policyId("self");
+    await call(`PUT policy/${ID}`, { Name: "self-by-hand", Rules: `acl = "write"\n${hcl("key_prefix:consul-apply/:write")}` });
+
+    const { SecretID } = await call("PUT token", { Policies: [{ ID }] });
+    await assertFails(as(SecretID)("apply", directory), /update the policy self, because this token would lose/);
+  });
+
+  it("-prune refuses to delete a policy or role that a token or a foreign role links to", async () => {
+    const call = aclApi(agent.fetch);
+    const directory = directoryWith("used", { "kv/used": "", "policies/used.hcl": "", "roles/used.json": {} });
+    await summaryOf(consul("apply", directory));
+    const { AccessorID } = await call("PUT token", { Policies: [{ Name: "used" }], Roles: [{ Name: "used" }] });
+    await call("PUT role", { Name: "foreign", Policies: [{ Name: "used" }] });
+
+    editFiles(directory, { "policies/used.hcl": null, "policies/used-new.hcl": "", roles: null });
+    const links = new RegExp(`policy used, .* role foreign, token ${AccessorID}.*\\n.*role used, .* token ${AccessorID}`);
+    await assertFails(consul("apply", "-prune", "-dry-run", directory), links);
+    await assertFails(consul("apply", "-prune", directory), links);
+    await assert.rejects(policyId("used-new"));
+
+    await summaryOf(consul("acl", "policy", "update", `-id=${await policyId("used")}`, "-name=used-new"));
+    await call(`PUT token/${AccessorID}`, { Policies: [{ Name: "used-new" }] });
+    assert.equal(await summaryOf(consul("apply", "-prune", directory)), "Applied: 0 created, 0 updated, 1 deleted.");
+  });
+
+  it("the token of a login keeps a role from being pruned only while a binding rule can bind that role", async () => {
+    const directory = directoryWith("team", {
+      "auth-methods/team.json": { Type: "jwt", Config: jwtConfig },
+      "roles/team-main.json": {},
+      // biome-ignore lint/suspicious/noTemplateCurlyInString: it is a variable of a binding rule
+      "binding-rules/a.json": { AuthMethod: "team", BindType: "role", BindName: "team-${value.branch}" },
+    });
+    await summaryOf(consul("apply", directory));
+    const { AccessorID } = await aclApi(agent.fetch)("POST login", { AuthMethod: "team", BearerToken: jwt() }, "");
+
+    editFiles(directory, { roles: null });
+    await assertFails(consul("apply", "-prune", directory), new RegExp(`role team-main, .* token ${AccessorID}`));
+    editFiles(directory, { "binding-rules": null });
+    assert.equal(await summaryOf(consul("apply", "-prune", directory)), "Applied: 0 created, 0 updated, 2 deleted.");
   });
 
   it("no secret gets into a dump or a diff, and applying the dump keeps the secrets", async () => {
@@ -261,6 +343,13 @@ describe("consul apply", () => {
     const listed = JSON.parse(readFileSync(join(dump, "kv.json"), "utf8")).map(({ key }: { key: string }) => key);
     assert.deepEqual(listed.sort(), odd.sort());
     await assertFails(run("dump", dump), /is not empty/);
+  });
+
+  it("dump names the keys that it leaves out because they begin with a slash", async () => {
+    await using own = await createAgent();
+    await own.fetch("/v1/txn", { method: "PUT", body: JSON.stringify([{ KV: { Verb: "set", Key: "/a" } }]) });
+    const { code, stderr } = await consulAt(String(own.url), "")("dump", temporaryFolder());
+    assert.deepEqual([code, stderr], [0, 'Warning: the dump leaves out the key /a, because it begins with "/"\n']);
   });
 
   it("dump warns if ACLs hide something, and fails if they hide everything", async () => {

@@ -137,3 +137,46 @@ export async function checkLifecycle(consul: Consul): Promise<void> {
   assert.equal(await summaryOf(consul("apply", dump)), `Applied: ${everyKindCount - 1} created, 0 updated, 0 deleted.`);
   assert.equal(await summaryOf(consul("apply", "-dry-run", directoryWith("all", everyKind))), "No changes.");
 }
+
+/** Renames by hand a record of each kind that has IDs, and applies the files again. */
+export async function checkRenames(url: string, token: string): Promise<void> {
+  const consul = consulAt(url, token);
+  const directory = directoryWith("named", {
+    "policies/named.hcl": "",
+    "roles/named.json": {},
+    "auth-methods/named.json": { Type: "jwt", Config: jwtConfig },
+    "binding-rules/a.json": { AuthMethod: "named", BindType: "role", BindName: "named" },
+    "intentions/a.json": { SourceName: "named", DestinationName: "named-db", Action: "allow" },
+    "queries/named.json": { Service: { Service: "web" } },
+  });
+  await summaryOf(consul("apply", directory));
+
+  const headers = { "X-Consul-Token": token };
+  const idsNamed = async (name: string, { list, field }: (typeof namingFields)[number]) => {
+    const records = (await (await fetch(`${url}/v1/${list}`, { headers })).json()) as Record<string, string>[];
+    return records.filter((record) => record[field] === name).map(({ ID }) => ID);
+  };
+
+  for (const kind of namingFields) {
+    const [ID] = await idsNamed("named", kind);
+    const address = `${url}/v1/${kind.path}/${ID}`;
+    const [record] = [await (await fetch(address, { headers })).json()].flat() as object[];
+    const response = await fetch(address, {
+      method: "PUT",
+      headers,
+      body: JSON.stringify({ ...record, [kind.field]: "by-hand" }),
+    });
+    assert.equal(response.status, 200, await response.text());
+
+    assert.equal(await summaryOf(consul("apply", "-prune", directory)), "Applied: 0 created, 1 updated, 0 deleted.");
+    assert.deepEqual([await idsNamed("named", kind), await idsNamed("by-hand", kind)], [[ID], []]);
+  }
+}
+
+const namingFields = [
+  { list: "acl/policies", path: "acl/policy", field: "Name" },
+  { list: "acl/roles", path: "acl/role", field: "Name" },
+  { list: "acl/binding-rules", path: "acl/binding-rule", field: "BindName" },
+  { list: "connect/intentions", path: "connect/intentions", field: "SourceName" },
+  { list: "query", path: "query", field: "Name" },
+] as const;

@@ -7,6 +7,7 @@ import { goQuote } from "../../../core/formats/go/text.ts";
 import type { QueryParameters } from "../../../core/formats/go/url.ts";
 import { recordReader } from "../../../core/formats/schema/read.ts";
 import { jsonWriter } from "../../../core/formats/schema/write-json.ts";
+import type { HttpClientResponse } from "../../../core/ports/http.ts";
 import { intentionEndsShape } from "../../../core/state/connect/intention-columns.ts";
 import { type IntentionEnd, type IntentionEnds, parseEnd, sameEnd, sameEnds } from "../../../core/state/connect/intentions.ts";
 import { CommandError, orFail } from "../command.ts";
@@ -58,12 +59,12 @@ export function intentionEndpoint({ id, source, destination }: IntentionEnds & {
 /**
  * Where other intentions of the destination have no ID, Consul refuses to create one with an ID.
  */
-export async function createIntention(api: Api, ends: IntentionEnds, body: Bytes): Promise<void> {
+export async function createIntention(api: Api, ends: IntentionEnds, body: Bytes): Promise<HttpClientResponse> {
   const all = intentionsFrom(await api.getJson(intentionsPath));
   const isByNames = all.some(({ id, destination }) => id === "" && sameEnd("destination", destination, ends.destination));
-  if (!isByNames) return void (await api.post(intentionsPath, {}, body));
+  if (!isByNames) return api.post(intentionsPath, {}, body);
   if (all.some((other) => sameEnds(other, ends))) throw new CommandError("the intention exists already. Use -replace");
-  await api.put(...intentionEndpoint({ ...ends, id: "" }), body);
+  return api.put(...intentionEndpoint({ ...ends, id: "" }), body);
 }
 
 /** The address of the intention that the arguments name: an ID, or a source and a destination. */

@@ -7,6 +7,8 @@
  *
  *   resource.ts, kinds/   resources, and how each kind is parsed, read and written
  *   ownership.ts          the cluster's record of what a directory owns
+ *   matching.ts           recognizes what it owns, also under another name
+ *   links.ts              checks that no token loses a policy or role
  *   mesh-order.ts         finds an order for config entries and intentions
  *   permissions.ts        checks that the token may do all of the plan
  *   lockout.ts            checks that it still may afterwards
@@ -20,7 +22,7 @@ import type { CliContext } from "../context.ts";
 import { type Directory, readDirectory, validateResources } from "./directory.ts";
 import { claim, release } from "./ownership.ts";
 import { makePlan, type Plan } from "./plan.ts";
-import { escapeLines, formatChanges, formatJson, formatSummary, orExplain, showProgress } from "./report.ts";
+import { escapeLines, formatChange, formatJson, formatKept, formatSummary, orExplain, showProgress } from "./report.ts";
 import { type Change, idOf } from "./resource.ts";
 
 export { dump } from "./dump.ts";
@@ -55,10 +57,13 @@ export async function apply(context: CliContext, api: Api, { path, isDryRun, pru
   const plan = await orExplain(context, "Nothing was changed", planning);
 
   const report = { changes: plan.changes, kept: plan.kept, isDryRun };
-  if (!isJson) context.host.stdout(formatChanges(report));
-  if (!isDryRun) await carryOut({ context, api }, directory.owner, plan);
+  const print = (changes: readonly Change[]): void => {
+    if (!isJson) context.host.stdout(changes.map((change) => formatChange(change, { withDiff: isDryRun })).join(""));
+  };
+  if (isDryRun) print(plan.changes);
+  else await carryOut({ context, api, print }, directory.owner, plan);
 
-  printLine(context, isJson ? formatJson(report) : formatSummary(report));
+  printLine(context, isJson ? formatJson(report) : formatKept(report) + formatSummary(report));
   return isDryRun && report.changes.length > 0 ? hasChangesExitCode : 0;
 }
 
@@ -69,30 +74,44 @@ function readFiles(context: CliContext, path: string): Promise<Directory> {
   return orExplain(context, invalidFiles, readDirectory(context.host, path));
 }
 
-async function carryOut({ context, api }: { context: CliContext; api: Api }, owner: string, plan: Plan): Promise<void> {
+interface Dependencies {
+  readonly context: CliContext;
+  readonly api: Api;
+  /** Gets the changes that have just been made. */
+  readonly print: (changes: readonly Change[]) => void;
+}
+
+async function carryOut({ context, api, print }: Dependencies, owner: string, plan: Plan): Promise<void> {
   const { changes } = plan;
+  const created = new Map<string, string>();
   let done = 0;
-  const onWritten = (count: number): void => {
+  const onWritten = (count: number, apiId?: string): void => {
+    const { kind, name } = changes[done] as Change;
+    if (apiId) created.set(idOf(kind, name), apiId);
+
+    showProgress(context.host, "");
+    print(changes.slice(done, done + count));
     done += count;
     showProgress(context.host, `Applied ${done} of ${changes.length} changes`);
   };
-
-  const recordFailure = "Cannot record what the directory owns. Run the command again";
-  await orExplain(context, recordFailure, claim(api, owner, plan.claims));
-  try {
-    while (done < changes.length) {
-      const { kind } = changes[done] as Change;
-      const end = changes.findIndex((change, at) => at > done && change.kind !== kind);
-      await kind.write(api, changes.slice(done, end < 0 ? undefined : end), onWritten);
-    }
-  } catch (error) {
+  const onFailure = (error: unknown): never => {
+    showProgress(context.host, "");
     const { action, kind, name } = changes[done] as Change;
     const failure = `Cannot ${action} the ${idOf(kind, name)}: ${messageOf(error)}`;
     throw new CommandError(
       escapeLines(`Error! ${failure}\n${done} of ${changes.length} changes were made. The next run continues from here.`),
     );
-  } finally {
-    showProgress(context.host, "");
+  };
+
+  const recordFailure = "Cannot record what the directory owns. Run the command again";
+  await orExplain(context, recordFailure, claim(api, owner, plan.claims));
+  while (done < changes.length) {
+    const { kind } = changes[done] as Change;
+    const end = changes.findIndex((change, at) => at > done && change.kind !== kind);
+    await kind.write(api, changes.slice(done, end < 0 ? undefined : end), onWritten).catch(onFailure);
+
+    await orExplain(context, recordFailure, claim(api, owner, created));
+    created.clear();
   }
   await orExplain(context, recordFailure, release(api, owner, plan.releases));
 }

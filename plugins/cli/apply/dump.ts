@@ -1,6 +1,7 @@
 /** `consul dump`: writes the directory that `consul apply` reads. */
 
 import { type Bytes, utf8 } from "../../../core/base/bytes.ts";
+import { escapeUnprintable } from "../../../core/formats/go/text.ts";
 import { type Api, ApiError } from "../api/api.ts";
 import { CommandError, printError, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
@@ -15,7 +16,7 @@ export async function dump(context: CliContext, api: Api, root: string): Promise
   await orExplain(context, "Nothing was written", requireEmpty(context, root));
 
   showProgress(context.host, "Reading the cluster");
-  const { files, count, hidden } = await orExplain(context, "Nothing was written", readCluster(api));
+  const { files, count, hidden, omitted } = await orExplain(context, "Nothing was written", readCluster(api));
   const reason = `the token may not read all of: ${hidden.join(", ")}`;
   if (count === 0 && hidden.length > 0)
     throw new CommandError(`Error! Nothing was written, and ${reason}. Set -token or CONSUL_HTTP_TOKEN to a token that may`);
@@ -25,6 +26,7 @@ export async function dump(context: CliContext, api: Api, root: string): Promise
   for (const tree of [files, manifest]) await orExplain(context, `${root} is incomplete`, writeFiles(context, root, tree));
 
   printLine(context, `Wrote ${count} ${count === 1 ? "resource" : "resources"} to ${root}`);
+  for (const each of omitted) printError(context, escapeUnprintable(`Warning: the dump leaves out ${each}`));
   if (hidden.length > 0) printError(context, `Warning: the dump is incomplete, because ${reason}`);
   return 0;
 }
@@ -50,19 +52,22 @@ interface Dump {
   readonly count: number;
   /** The directories of the kinds of which ACLs have hidden some. */
   readonly hidden: readonly string[];
+  readonly omitted: readonly string[];
 }
 
 async function readCluster(api: Api): Promise<Dump> {
   const files = new Map([[".gitattributes", utf8(gitAttributes)]]);
   const hidden: string[] = [];
+  let omitted: readonly string[] = [];
   let count = 0;
   for (const kind of kinds) {
-    const { resources, isFiltered } = await readKind(api, kind);
+    const { resources, isFiltered, omitted: more = [] } = await readKind(api, kind);
     for (const [path, content] of kind.toFiles(resources)) files.set(path, content);
     if (isFiltered) hidden.push(kind.paths[0] as string);
+    omitted = omitted.concat(more);
     count += resources.length;
   }
-  return { files, count, hidden };
+  return { files, count, hidden, omitted };
 }
 
 async function readKind(api: Api, kind: Kind): Promise<Listing> {

@@ -12,10 +12,10 @@ import { parseStoredRules } from "../../../core/state/acl/grants.ts";
 import { type Api, ApiError, parseJsonBody } from "../api/api.ts";
 import { type Fields, fieldsOf, recordListOf, textOf } from "../api/fields.ts";
 import type { CliContext } from "../context.ts";
-import { authMethods, bindingRules, roles } from "./kinds/acl.ts";
+import { authMethods, bindingRules, mayBind, roles } from "./kinds/acl.ts";
 import { policies } from "./kinds/policies.ts";
 import { describePermission } from "./permissions.ts";
-import { type Change, changedSecrets, idOf, type Kind, namesOf, type Resource } from "./resource.ts";
+import { bothNamesOf, type Change, changedSecrets, idOf, type Kind, namesOf, type Resource } from "./resource.ts";
 
 interface Dependencies {
   readonly api: Api;
@@ -75,13 +75,8 @@ function mayBreakLogin(token: Token, { kind, name, before, after }: Change): boo
   return !deepEqual(decisive(before.fields), decisive(after.fields));
 }
 
-const variable = /\$\{.*?\}/;
-
-function mayHaveBound(token: Token, { fields: { BindType, BindName } }: Resource): boolean {
-  const literalParts = foldCase(textOf(BindName)).split(variable);
-  const pattern = new RegExp(`^${literalParts.map((part) => RegExp.escape(part)).join(".*")}$`);
-  if (BindType === "role") return token.roles.some((name) => pattern.test(name));
-  return BindType === "policy" && token.policies.some((name) => pattern.test(name));
+function mayHaveBound(token: Token, rule: Resource): boolean {
+  return token.roles.some((name) => mayBind(rule, roles, name)) || token.policies.some((name) => mayBind(rule, policies, name));
 }
 
 async function refuseLostPermissions(
@@ -111,9 +106,12 @@ async function refuseLostPermissions(
   const granted = datacenters.map((datacenter) => ({ datacenter, before: grantedIn(datacenter) }));
   for (const change of relevant) {
     const earlier = ownPolicies();
-    const id = idOf(change.kind, change.name);
-    if (change.after === undefined) records.delete(id);
-    else records.set(id, change.after);
+    // The token's links have the name that the cluster has now.
+    for (const name of bothNamesOf(change)) {
+      const id = idOf(change.kind, name);
+      if (change.after === undefined) records.delete(id);
+      else records.set(id, change.after);
+    }
     if (deepEqual(earlier, ownPolicies())) continue;
 
     for (const { datacenter, before } of granted) {
@@ -125,7 +123,7 @@ async function refuseLostPermissions(
 
 async function readRecords(api: Api, kind: Kind, names: readonly string[]): Promise<Map<string, Resource>> {
   const all = new Set(names);
-  const { resources } = await kind.read(api, { defined: all, owned: all, all });
+  const { resources } = await kind.read(api, { names: all });
   return new Map(resources.filter(({ name }) => all.has(name)).map((resource) => [idOf(kind, resource.name), resource]));
 }
 

@@ -6,18 +6,20 @@ import type { CliContext } from "../context.ts";
 import { type Directory, validateResources } from "./directory.ts";
 import { keys } from "./kinds/keys.ts";
 import { kinds } from "./kinds/kinds.ts";
+import { refuseBrokenLinks } from "./links.ts";
 import { refuseLockout } from "./lockout.ts";
+import { matchResources } from "./matching.ts";
 import { orderMeshChanges } from "./mesh-order.ts";
 import { readOtherOwners, readOwned, recordKey } from "./ownership.ts";
 import { requirePermissions } from "./permissions.ts";
 import { type KeptResource, throwIfAny } from "./report.ts";
-import { type Change, idOf, isSameResource, namesOf, type StoredResource } from "./resource.ts";
+import { bothNamesOf, type Change, idOf, isSameResource, namesOf, type Owned, type StoredResource } from "./resource.ts";
 
 export interface Plan {
   /** In the order in which they are carried out. */
   readonly changes: readonly Change[];
-  /** The IDs to add to the ownership record before the changes. */
-  readonly claims: readonly string[];
+  /** What to put into the ownership record before the changes. */
+  readonly claims: Owned;
   /** The IDs to remove from it afterwards. */
   readonly releases: ReadonlySet<string>;
   /** The resources that have lost their file, but are not deleted. */
@@ -34,8 +36,8 @@ interface PlanOptions {
 type Stored = ReadonlyMap<string, StoredResource>;
 
 interface Cluster {
-  /** The IDs in the directory's ownership record. */
-  readonly owned: ReadonlySet<string>;
+  /** The directory's ownership record. */
+  readonly owned: Owned;
   readonly stored: Stored;
 }
 
@@ -65,12 +67,13 @@ export async function makePlan(api: Api, directory: Directory, options: PlanOpti
 
 async function compare(api: Api, { directory, cluster }: Omit<Draft, "plan">, { prunes }: PlanOptions): Promise<Plan> {
   const { resources } = directory;
-  const { owned, stored } = cluster;
+  const { stored } = cluster;
+  const owned = new Set(cluster.owned.keys());
   const writes = writesFor(directory, stored);
   validateResources(writes.flatMap(({ after }) => after ?? []));
 
   const orphans = orphansOf(directory, owned, stored);
-  const claims = [...resources.keys()].filter((id) => !owned.has(id));
+  const claims = claimsFor(directory, cluster);
   const undefinedIds = owned.difference(resources);
   if (!prunes) return { changes: writes, claims, releases: undefinedIds.difference(idsOf(orphans)), kept: orphans };
 
@@ -78,19 +81,32 @@ async function compare(api: Api, { directory, cluster }: Omit<Draft, "plan">, { 
   return { changes: [...writes, ...deletions], claims, releases: undefinedIds, kept };
 }
 
+function claimsFor({ resources }: Directory, { owned, stored }: Cluster): Owned {
+  const claims = new Map<string, string>();
+  for (const [id, { kind }] of resources) {
+    const apiId = kind.isRenamable ? (stored.get(id)?.apiId ?? "") : "";
+    if (owned.get(id) !== apiId) claims.set(id, apiId);
+  }
+  return claims;
+}
+
 async function checkPermissions(api: Api, { directory, cluster, plan }: Draft, { isDryRun }: PlanOptions): Promise<void> {
   const recordId = recordIdOf(directory);
-  const written = idsOf(isDryRun ? [] : plan.changes);
-  if (!isDryRun && plan.claims.length + plan.releases.size > 0) written.add(recordId);
+  const changes = isDryRun ? [] : plan.changes;
+  const written = new Set(changes.flatMap((change) => bothNamesOf(change).map((name) => idOf(change.kind, name))));
+  const getsApiIds = changes.some(({ action, kind }) => action === "create" && kind.isRenamable);
+  const editsRecord = getsApiIds || plan.claims.size + plan.releases.size > 0;
+  if (!isDryRun && editsRecord) written.add(recordId);
 
   // ACLs hide resources silently, so one is missing only if the token could have seen it.
-  const unseen = cluster.owned.union(directory.resources).add(recordId).difference(cluster.stored);
+  const unseen = new Set([...cluster.owned.keys(), ...directory.resources.keys(), recordId]).difference(cluster.stored);
   await requirePermissions(api, [...permissionsFor(unseen.difference(written), "read"), ...permissionsFor(written, "write")]);
 }
 
 async function checkChanges(api: Api, { directory, cluster, plan }: Draft, { isDryRun }: PlanOptions): Promise<void> {
   const { changes } = plan;
   throwIfAny([...missingDependencies(directory, cluster.stored, changes), ...lockedResources(changes)]);
+  await refuseBrokenLinks(api, changes);
 
   for (const [kind, own] of Map.groupBy(changes, ({ kind }) => kind))
     await kind.check?.(api, own, { allChanges: changes, isDryRun });
@@ -110,12 +126,15 @@ async function readCluster(api: Api, { owner, resources }: Directory): Promise<C
 
   const stored = new Map<string, StoredResource>();
   for (const kind of kinds) {
-    const scope = { defined: namesOf(kind, resources.keys()), owned: namesOf(kind, owned) };
-    const all = scope.defined.union(scope.owned).union(namesOf(kind, needed));
-    if (all.size === 0) continue;
+    const defined = namesOf(kind, resources.keys());
+    const ownedNames = namesOf(kind, owned.keys());
+    const names = defined.union(ownedNames).union(namesOf(kind, needed));
+    if (names.size === 0) continue;
 
-    const listing = await kind.read(api, { ...scope, all });
-    for (const resource of listing.resources) stored.set(idOf(kind, resource.name), resource);
+    const apiIds = new Map(ownedNames.values().map((name) => [name, owned.get(idOf(kind, name)) as string]));
+    const listing = await kind.read(api, { names, apiIds: new Set(apiIds.values()) });
+    const matches = matchResources(kind, listing.resources, { defined, owned: apiIds });
+    for (const [name, resource] of matches) stored.set(idOf(kind, name), resource);
   }
   return { owned, stored };
 }
@@ -159,7 +178,11 @@ async function planPruning(
     );
 
   const owners = await readOtherOwners(api, owner);
-  const all = orphans.map((orphan) => ({ ...orphan, otherOwner: owners.get(idOf(orphan.kind, orphan.name)) }));
+  const otherOwnerOf = (orphan: Change) =>
+    bothNamesOf(orphan)
+      .map((name) => owners.get(idOf(orphan.kind, name)))
+      .find(Boolean);
+  const all = orphans.map((orphan) => ({ ...orphan, otherOwner: otherOwnerOf(orphan) }));
   const { deletions = [], kept = [] } = Object.groupBy(all, ({ otherOwner }) => (otherOwner ? "kept" : "deletions"));
   return { deletions, kept };
 }
@@ -171,10 +194,13 @@ function permissionsFor(ids: Iterable<string>, action: "read" | "write"): readon
 
 function* missingDependencies({ resources }: Directory, stored: Stored, changes: readonly Change[]): Iterable<string> {
   const deleted = idsOf(changes.filter(({ action }) => action === "delete"));
-  for (const { file, needs = [] } of resources.values()) {
+  const changed = idsOf(changes.filter(({ after }) => after?.needs));
+  for (const [ownId, { file, needs = [] }] of resources) {
     for (const id of needs) {
+      // A cluster may have a binding rule for a missing role already, and its dump must apply.
+      const isMissing = changed.has(ownId) && !resources.has(id) && !stored.has(id);
       if (deleted.has(id)) yield `${file}: it needs the ${id}, which -prune would delete`;
-      else if (!resources.has(id) && !stored.has(id)) yield `${file}: neither the directory nor the cluster has the ${id}`;
+      else if (isMissing) yield `${file}: neither the directory nor the cluster has the ${id}`;
     }
   }
 }

@@ -24,17 +24,17 @@ interface Report {
 
 const signs = { create: "+", update: "~", delete: "-" } as const;
 
-/** One line for each change, and in a dry run its diff. */
-export function formatChanges({ changes, kept, isDryRun }: Report): string {
-  const changeLines = changes.map((change) => {
-    const line = `${signs[change.action]} ${escapeUnprintable(idOf(change.kind, change.name))}\n`;
-    return isDryRun ? line + escapeLines(diffOf(change)).replace(/^(?=.)/gm, "    ") : line;
-  });
-  const keptLines = kept.map(({ kind, name, otherOwner }) => {
+export function formatChange(change: Change, { withDiff }: { readonly withDiff: boolean }): string {
+  const line = `${signs[change.action]} ${escapeUnprintable(idOf(change.kind, change.name))}\n`;
+  return withDiff ? line + escapeLines(diffOf(change)).replace(/^(?=.)/gm, "    ") : line;
+}
+
+export function formatKept({ kept }: Report): string {
+  const lines = kept.map(({ kind, name, otherOwner }) => {
     const reason = otherOwner === undefined ? "-prune would delete it" : `it stays, because "${otherOwner}" also owns it`;
     return `${escapeUnprintable(`? ${idOf(kind, name)} has no file any more; ${reason}`)}\n`;
   });
-  return [...changeLines, ...keptLines].join("");
+  return lines.join("");
 }
 
 export function formatSummary({ changes, isDryRun }: Report): string {

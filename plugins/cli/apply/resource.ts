@@ -30,6 +30,8 @@ export interface DefinedResource extends Resource {
 export interface StoredResource extends Resource {
   /** What the API calls it, if that is not its name. */
   readonly apiId?: string;
+  /** Its name in the cluster, if somebody has changed that. `name` is then the owned one. */
+  readonly renamedTo?: string;
   /** Its ModifyIndex, if the API has check-and-set for it. */
   readonly index?: number;
   readonly isLocked?: boolean;
@@ -46,18 +48,22 @@ export interface Change {
 /** Contents by their path below the directory, which has "/" as its separator. */
 export type FileTree = ReadonlyMap<string, Bytes>;
 
-/** The names that a run is about. */
-export interface Scope {
-  readonly defined: ReadonlySet<string>;
-  readonly owned: ReadonlySet<string>;
-  /** Both, and those that other resources need. */
-  readonly all: ReadonlySet<string>;
+/** The resources that a run is about. */
+interface Scope {
+  readonly names: ReadonlySet<string>;
+  /** Those of the owned resources, whose names may have changed. */
+  readonly apiIds?: ReadonlySet<string>;
 }
+
+/** Maps what a directory owns to its API ID, or to "" if it has none or that is not yet known. */
+export type Owned = ReadonlyMap<string, string>;
 
 export interface Listing {
   readonly resources: readonly StoredResource[];
   /** True if ACLs have hidden some. */
   readonly isFiltered: boolean;
+  /** What a dump cannot have, each with the reason. */
+  readonly omitted?: readonly string[];
 }
 
 interface Run {
@@ -70,6 +76,10 @@ export interface Kind {
   readonly noun: string;
   /** The names in the directory that hold this kind. */
   readonly paths: readonly string[];
+  /** True if servers give each resource an ID, which stays when its name is changed. */
+  readonly isRenamable?: boolean;
+  /** Only for kinds whose names need not be unique. An edit of the rest of a name is an update. */
+  stemOf?(name: string): string;
   /** Throws if the file cannot be read. */
   parse(path: string, files: FileTree): readonly Resource[];
   /** Throws if the resource should not be written. What a cluster has already is exempt. */
@@ -80,8 +90,8 @@ export interface Kind {
   permission(name: string, action: "read" | "write"): Permission | undefined;
   /** Writes nothing. Rejects if one of these changes would fail. */
   check?(api: Api, changes: readonly Change[], run: Run): Promise<void>;
-  /** Stops at the first failure. `onWritten` gets the number of further changes that were made. */
-  write(api: Api, changes: readonly Change[], onWritten: (count: number) => void): Promise<void>;
+  /** Stops at the first failure. `onWritten` gets a count of further changes, and a new ID. */
+  write(api: Api, changes: readonly Change[], onWritten: (count: number, apiId?: string) => void): Promise<void>;
   /** The reverse of `parse`. */
   toFiles(resources: readonly Resource[]): FileTree;
 }
@@ -96,6 +106,11 @@ export function namesOf(kind: Kind, ids: Iterable<string>): ReadonlySet<string> 
   const prefix = idOf(kind, "");
   const own = Iterator.from(ids).filter((id) => id.startsWith(prefix));
   return new Set(own.map((id) => id.slice(prefix.length)));
+}
+
+/** The name of a change, and the one that the cluster has for its resource, if they differ. */
+export function bothNamesOf({ name, before }: Change): readonly string[] {
+  return before?.renamedTo === undefined ? [name] : [name, before.renamedTo];
 }
 
 export function isSameResource(left: Resource, right: Resource): boolean {

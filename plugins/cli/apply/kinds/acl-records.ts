@@ -23,9 +23,10 @@ export async function readAclRecord(api: Api, { word, key }: AclKindDescriptor, 
 export function aclWrites(
   { word, key }: AclKindDescriptor,
   recordOf: (resource: Resource, change: Change) => JsonObject = ({ fields }) => fields,
-): Pick<Kind, "noun" | "permission" | "write"> {
+): Pick<Kind, "noun" | "isRenamable" | "permission" | "write"> {
   return {
     noun: word,
+    isRenamable: key === "ID",
     permission: (_, action) => ({ resource: "acl", action }),
     write: oneByOne((api, change) => {
       const { before, after } = change;

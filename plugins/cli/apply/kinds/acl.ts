@@ -10,7 +10,7 @@ import { parseFilter } from "../../../../core/state/catalog/filter/filter-parser
 import { aclShapes } from "../../../../core/state/catalog/model/acl-shapes.ts";
 import { authMethodDescriptor, bindingRuleDescriptor, policyDescriptor, roleDescriptor } from "../../acl/kinds.ts";
 import { fieldsOf, fieldText, textOf } from "../../api/fields.ts";
-import { type Change, idOf, type Kind, type Resource, type Scope, type StoredResource } from "../resource.ts";
+import { type Change, idOf, type Kind, type Resource, type StoredResource } from "../resource.ts";
 import { aclWrites, listAclRecords, readAclRecord, validateName } from "./acl-records.ts";
 import {
   asSet,
@@ -93,7 +93,7 @@ export const authMethods: Kind = {
     const resources: StoredResource[] = [];
     for (const listed of await listAclRecords(api, authMethodDescriptor)) {
       const apiId = textOf(listed["Name"]);
-      if (scope?.all.has(foldCase(apiId)) === false) continue;
+      if (scope?.names.has(foldCase(apiId)) === false) continue;
 
       const record = await readAclRecord(api, authMethodDescriptor, listed);
       resources.push({ ...methodOf(decodeRecord(methodShape, record)), apiId });
@@ -132,11 +132,14 @@ function methodRecordOf({ fields }: Resource, change: Change): JsonObject {
 const ruleShape = fileShapeOf(aclShapes.bindingRules);
 const bindTypes = ["service", "node", "role", "policy", "templated-policy"];
 const selectorSeparator = " if ";
+const variable = /\$\{.*?\}/;
 
 /** A binding rule has no name, so it is known by what it does: "ci: role deploy if SELECTOR". */
 export const bindingRules: Kind = {
   ...definitionsIn("binding-rules", ({ text }) => ruleOf(decodeDefinition(ruleShape, text))),
   ...aclWrites(bindingRuleDescriptor),
+
+  stemOf: (name) => name.split(selectorSeparator, 1)[0] as string,
 
   validate({ fields: { AuthMethod, BindType, BindName, Selector } }) {
     if (!AuthMethod || !BindName) throw new Error("a binding rule needs an AuthMethod and a BindName");
@@ -149,9 +152,9 @@ export const bindingRules: Kind = {
   async read(api, scope) {
     const records = await listAclRecords(api, bindingRuleDescriptor);
     const rules = records.map((record) => ({ ...ruleOf(decodeRecord(ruleShape, record)), apiId: textOf(record["ID"]) }));
+    // A directory cannot define a rule twice.
     const distinct = new Map(rules.map((rule) => [rule.name, rule]));
-    if (scope !== undefined) followEditedSelectors(distinct, scope);
-    return { resources: [...distinct.values()], isFiltered: false };
+    return { resources: scope === undefined ? [...distinct.values()] : rules, isFiltered: false };
   },
 };
 
@@ -159,28 +162,18 @@ function ruleOf({ ID: _, ...given }: JsonObject): Resource {
   const { BindType, BindName, BindVars, Selector } = given;
   const AuthMethod = foldCase(textOf(given["AuthMethod"]));
   const target = [BindType, BindName, fieldsOf(BindVars)["Name"]].filter(Boolean).join(" ");
+  const bindsRecord = (BindType === "role" || BindType === "policy") && !variable.test(textOf(BindName));
+  const bound = bindsRecord ? [idOf({ noun: BindType }, foldCase(textOf(BindName)))] : [];
   return {
     name: `${AuthMethod}: ${target}${Selector ? selectorSeparator + Selector : ""}`,
     fields: withoutEmptyCollections({ ...given, AuthMethod }),
-    needs: [idOf(authMethods, AuthMethod)],
+    needs: [idOf(authMethods, AuthMethod), ...bound],
   };
 }
 
-/**
- * Gives a stored rule the name of its file's rule if only the selector differs. Otherwise a
- * narrower selector would add a rule, and the wider one would stay.
- */
-function followEditedSelectors(stored: Map<string, StoredResource>, { defined, owned }: Scope): void {
-  const bindingOf = (name: string) => name.split(selectorSeparator, 1)[0];
-
-  for (const name of defined.difference(stored)) {
-    const candidates = [...stored.values()].filter((rule) => !defined.has(rule.name) && bindingOf(rule.name) === bindingOf(name));
-    const editedInFile = candidates.find((rule) => owned.has(rule.name));
-    const editedByHand = owned.has(name) && candidates.length === 1 ? candidates[0] : undefined;
-    const edited = editedInFile ?? editedByHand;
-    if (edited === undefined) continue;
-
-    stored.delete(edited.name);
-    stored.set(name, { ...edited, name });
-  }
+/** True if the binding rule gives this role or policy to a login with suitable claims. */
+export function mayBind({ fields: { BindType, BindName } }: Resource, { noun }: Kind, name: string): boolean {
+  const literalParts = foldCase(textOf(BindName)).split(variable);
+  const pattern = new RegExp(`^${literalParts.map((part) => RegExp.escape(part)).join(".*")}$`);
+  return BindType === noun && pattern.test(name);
 }

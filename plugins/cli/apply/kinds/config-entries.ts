@@ -8,7 +8,7 @@ import { resourceOfEntryKind } from "../../../../core/state/catalog/model/result
 import { type ConfigEntry, type SourceIntention, withoutImpliedName } from "../../../../core/state/connect/config-entries.ts";
 import { decodeEntry } from "../../../../core/state/connect/entry-decode.ts";
 import { normalizeAndValidateEntry, normalizeEntry } from "../../../../core/state/connect/entry-rules.ts";
-import { entryKinds, entryShapes } from "../../../../core/state/connect/entry-schema.ts";
+import { entryKinds, entryShapes, unsupportedEntryKinds } from "../../../../core/state/connect/entry-schema.ts";
 import { type IntentionsEntry, intentionsKind } from "../../../../core/state/connect/service-intentions.ts";
 import { type Api, ApiError, parseJsonBody } from "../../api/api.ts";
 import type { Kind, Listing, Resource, StoredResource } from "../resource.ts";
@@ -24,7 +24,10 @@ export const configEntries: Kind = {
 
   validate: (resource) => void normalizeAndValidateEntry(entryOf(resource)),
 
-  read: (api, scope) => readEntries(api, { withIdIntentions: scope !== undefined }),
+  async read(api, scope) {
+    const listing = await readEntries(api, { withIdIntentions: scope !== undefined });
+    return scope === undefined ? { ...listing, omitted: await findUnsupportedEntries(api) } : listing;
+  },
 
   permission(path, action) {
     const [kind = ""] = path.split("/", 1);
@@ -43,6 +46,7 @@ export const configEntries: Kind = {
       ? await api.put("/v1/config", query, jsonBody(withoutImpliedName(entryOf(after))))
       : await api.delete(`/v1/config/${before?.apiId}`, query);
     if (parseJsonBody(response) === false) throw new Error("another client has just changed it");
+    return response;
   }),
 };
 
@@ -76,6 +80,15 @@ export async function readEntries(api: Api, { withIdIntentions }: { readonly wit
     }
   }
   return { resources, isFiltered };
+}
+
+async function findUnsupportedEntries(api: Api): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (const kind of unsupportedEntryKinds) {
+    const { records } = await listRecords(api, `/v1/config/${kind}`).catch(ignoreUnknownKind);
+    for (const { Name } of records) found.push(`the config-entry ${kind}/${Name}, because Proconsul does not support its kind`);
+  }
+  return found;
 }
 
 const unknownKind = /invalid config entry kind|servers are Consul 1\.8/;

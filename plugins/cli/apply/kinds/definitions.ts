@@ -9,7 +9,8 @@ import { parseHcl } from "../../../../core/formats/hcl/hcl.ts";
 import { type Shape, type StructShape, struct } from "../../../../core/formats/schema/schema.ts";
 import { hiddenSecret } from "../../../../core/state/acl/secrets.ts";
 import { decodeStruct } from "../../../../core/state/connect/entry-decode.ts";
-import type { Api } from "../../api/api.ts";
+import { type Api, parseJsonBody } from "../../api/api.ts";
+import { fieldText } from "../../api/fields.ts";
 import { PathAllocator } from "../file-names.ts";
 import { formatFields } from "../report.ts";
 import type { Change, FileTree, Kind, Resource } from "../resource.ts";
@@ -146,11 +147,12 @@ export function jsonBody(fields: JsonObject): Bytes {
   return utf8(JSON.stringify(fields));
 }
 
-export function oneByOne(write: (api: Api, change: Change) => Promise<unknown>): Kind["write"] {
+/** `write` resolves with the response, which has the ID of a new resource. */
+export function oneByOne(write: (api: Api, change: Change) => Promise<{ readonly body: Bytes }>): Kind["write"] {
   return async (api, changes, onWritten) => {
     for (const change of changes) {
-      await write(api, change);
-      onWritten(1);
+      const response = await write(api, change);
+      onWritten(1, change.action === "create" ? fieldText(parseJsonBody(response), "ID") : undefined);
     }
   };
 }

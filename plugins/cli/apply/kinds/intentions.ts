@@ -30,6 +30,7 @@ const arrow = " => ";
 
 export const intentions: Kind = {
   noun: "intention",
+  isRenamable: true,
   ...definitionsIn("intentions", ({ text }) => resourceOf(decodeDefinition(shape, text))),
 
   validate({ fields }) {

@@ -29,18 +29,20 @@ export const keys: Kind = {
 
   async read(api, scope) {
     const resources: StoredResource[] = [];
+    const omitted: string[] = [];
     const take = (pair: KvPair): void => {
-      if (!(scope?.all.has(pair.key) ?? belongsInDump(pair))) return;
+      if (pair.key.startsWith("/")) omitted.push(`the key ${pair.key}, because it begins with "/"`);
+      if (!(scope?.names.has(pair.key) ?? belongsInDump(pair))) return;
       const resource = keyOf({ ...pair, flags: String(pair.flags) });
       resources.push({ ...resource, index: Number(pair.modifyIndex), isLocked: pair.session !== "" });
     };
 
     let isFiltered = false;
-    for (const prefix of scope === undefined ? [""] : keyPrefixesOf([...scope.all])) {
+    for (const prefix of scope === undefined ? [""] : keyPrefixesOf([...scope.names])) {
       const outcome = await receivePairs(api, prefix, take);
       isFiltered ||= outcome.isFiltered;
     }
-    return { resources, isFiltered };
+    return { resources, isFiltered, omitted };
   },
 
   permission: (name, action) => ({ resource: "key", action, name }),

@@ -60,7 +60,8 @@ export const policies: Kind = {
     const resources: StoredResource[] = [];
     for (const listed of await listAclRecords(api, policyDescriptor)) {
       const apiId = String(listed["ID"]);
-      const isWanted = scope?.all.has(foldCase(String(listed["Name"]))) ?? !builtInIds.has(apiId);
+      const name = foldCase(String(listed["Name"]));
+      const isWanted = scope ? scope.names.has(name) || scope.apiIds?.has(apiId) : !builtInIds.has(apiId);
       if (!isWanted) continue;
 
       const record = await readAclRecord(api, policyDescriptor, listed);

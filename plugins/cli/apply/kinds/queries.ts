@@ -25,6 +25,7 @@ const shape = fileShapeOf(preparedQueryShape);
 
 export const queries: Kind = {
   noun: "query",
+  isRenamable: true,
 
   ...definitionsIn("queries", ({ text, stem }) => {
     const given = decodeDefinition(shape, text);
