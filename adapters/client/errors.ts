@@ -1,7 +1,7 @@
 import { brandClass } from "../../core/base/errors/brand.ts";
 import { isError, messageOf } from "../../core/base/errors/message.ts";
 
-/** A failure of the client. docs/reference/javascript-client.md explains each code. */
+/** A failure of the client. docs/guides/client.md explains each code. */
 export class ConsulError extends Error {
   /** Always "ConsulError". */
   override readonly name = "ConsulError";

@@ -111,7 +111,7 @@ function indexPage(sections, entries, locations) {
     fill(`${code(unstableEntry)} has the internals that built-in features use. Any release may change them, so they are
       documented only in the package's type declarations.`),
     fill(`[The guide to plugins](../../guides/plugins.md) shows how to write and load a plugin.
-      [The client's reference](../javascript-client.md) explains its error codes and limits.`),
+      [The client's guide](../../guides/client.md) explains its error codes and limits.`),
     "## The context of a plugin",
     fill(`The \`setup\` of a ${to("Plugin")} receives a ${to("PluginContext")} with these members:`),
     membersOf("PluginContext"),

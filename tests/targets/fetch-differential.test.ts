@@ -244,7 +244,7 @@ for (const [name, [server, call, ...expected]] of Object.entries(differences))
   });
 
 it("the reference lists exactly the tested differences from Node's fetch", () => {
-  const reference = readFileSync(`${root}/docs/reference/javascript-client.md`, "utf8");
+  const reference = readFileSync(`${root}/docs/guides/fetch.md`, "utf8");
   const section = reference.split("### ").find((text) => text.startsWith("Differences from the global"))!;
   assert.deepEqual(
     [...section.matchAll(/^\| (\w[\w ]*) \|/gm)].map(([, name]) => name),
