@@ -1,4 +1,4 @@
-/** Runs each use in docs/guides/deno.md with exactly the flags that the page gives for it. */
+/** Runs each use in docs/guides/embedding.md with exactly the flags that the page gives for it. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after } from "node:test";
@@ -10,7 +10,7 @@ import { type Finished, RunningAgent, root, run, runtimeProgram, temporaryFolder
 const deno = runtimeProgram("deno");
 
 const skipOutsideLinux = process.platform !== "linux" && "only Linux has this feature";
-const page = readFileSync(join(root, "docs/guides/deno.md"), "utf8");
+const page = readFileSync(join(root, "docs/guides/embedding.md"), "utf8");
 const program = join(root, "dist/consul-deno.mjs");
 const denoRun = ["run", "--no-prompt", "--no-config", "--no-lock"];
 const env = { NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1" };
@@ -19,7 +19,7 @@ const env = { NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1" };
 function flagsFor(use: string, directory = ""): string[] {
   const row = page.split("\n").find((line) => line.startsWith(`| ${use}`));
   const flags = /\| `(--allow[^`]*)` \|/.exec(row ?? "")?.[1];
-  assert.ok(flags !== undefined, `docs/guides/deno.md has no flags for ${use}`);
+  assert.ok(flags !== undefined, `docs/guides/embedding.md has no flags for ${use}`);
   return flags.replaceAll("DIR", directory).split(" ");
 }
 
@@ -64,7 +64,7 @@ const writesKey = (options: object): string => `
   console.log((await (await agent.fetch("/v1/kv/a", { method: "PUT", body: "1" })).text()).trim());
   await agent.stop();`;
 
-describe("the library with the permissions of docs/guides/deno.md", () => {
+describe("the library with the permissions of docs/guides/embedding.md", () => {
   it("an embedded agent loads a TypeScript plugin with the documented Deno permissions", async () => {
     const file = join(temporaryFolder(), "hello.ts");
     writeFileSync(file, 'export default { name: "hello" as string, setup() {} };', { mode: 0o644 });
@@ -76,7 +76,7 @@ describe("the library with the permissions of docs/guides/deno.md", () => {
   });
 
   it("the listing that opens the Deno guide runs with the flags of its command", async () => {
-    const guide = new Page("docs/guides/deno.md");
+    const guide = new Page("docs/guides/embedding.md");
     const step = stepsOf(guide.listing("$ deno run"))[0] ?? assert.fail();
     // runModule() supplies the import.
     const source = guide.take("app.mjs").replace('import { createAgent } from "proconsul";', "");
@@ -120,7 +120,7 @@ describe("the library with the permissions of docs/guides/deno.md", () => {
   });
 });
 
-describe("the CLI with the permissions of docs/guides/deno.md", () => {
+describe("the CLI with the permissions of docs/guides/embedding.md", () => {
   it("`consul agent -dev`, CLI commands and proconsul/client run with the documented Deno permissions", async () => {
     const agent = await startAgent(flagsFor("`consul agent -dev`"), ["-dev"]);
     const address = `127.0.0.1:${agent.ports.http}`;

@@ -55,7 +55,7 @@ describe("a fresh clone", () => {
     });
 
   it("with only Deno, a project gets the library, passes check and lint, and loads a plugin with an npm: import", async () => {
-    const guide = new Page("docs/guides/deno.md");
+    const guide = new Page("docs/guides/embedding.md");
     const app = temporaryFolder();
     const env = shellWith("deno");
     async function type(line: string, cwd = app): Promise<string> {

@@ -1,5 +1,5 @@
 /**
- * Deno's permissions (docs/guides/deno.md). Node and Bun grant everything.
+ * Deno's permissions (docs/guides/embedding.md). Node and Bun grant everything.
  *
  * Code that can do without something asks `isGranted` first. Catching the refusal is not enough,
  * because at a terminal Deno stops the program to ask its user.
