@@ -1,4 +1,4 @@
-# docs/internals/releasing.md describes these jobs.
+# CONTRIBUTING.md describes these jobs.
 name: Release
 
 on:

@@ -1,4 +1,4 @@
-# docs/internals/releasing.md describes these jobs.
+# docs/internals/testing.md describes these jobs.
 name: Test
 
 on:

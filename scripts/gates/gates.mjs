@@ -29,7 +29,7 @@ const importLinter = async (name) => join(await installTool("import-linters"), "
 
 const program = () => sources(["core", "adapters", "plugins"], /\.tsx?$/);
 const everything = () => [...program(), ...sources(["tests", "playground", "scripts", "deploy", ".ci"])];
-const folderIndexes = ["core", "core/scheduling", "adapters", "plugins", "tests", "tests/interop"].map(
+const folderIndexes = ["core", "core/scheduling", "adapters", "plugins", "tests", "tests/bench", "tests/interop"].map(
   (folder) => `${folder}/README.md`,
 );
 const documentFolders = ["docs", "examples", "plugins/ui", "scripts/mutation", "tests/history", "tests/restrictions"];

@@ -27,7 +27,7 @@ function recordedComponents({ name, version }) {
 const noticesFileOf = ({ name, version }) => `${noticesFolder}/${name.replace(/^@/, "").replace("/", "-")}-${version}.yaml`;
 
 function missingNotice(what, owner) {
-  return new Error(`${what} has no licence notice; add it to ${noticesFileOf(owner)}, as docs/internals/releasing.md describes`);
+  return new Error(`${what} has no licence notice; add it to ${noticesFileOf(owner)}, as CONTRIBUTING.md describes`);
 }
 
 /** The libraries that dist/ contains. */
