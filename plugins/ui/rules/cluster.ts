@@ -116,11 +116,17 @@ export function clusterHealth({ peers, autopilot, members = [] }: ClusterHealthI
   return { state: stateOf(), servers, leader, voters: voters.length, votersAlive, quorum, tolerance, removed };
 }
 
-/** Only a leader runs autopilot, so the reports of a former leader are old. */
+/**
+ * Only a leader runs autopilot, so the reports of a former leader are old. So are those in which
+ * the leader trails a follower, because its own state was read before the followers' states.
+ */
 function currentReports(peers: readonly Peer[], reports: readonly AutopilotServerHealth[]): readonly AutopilotServerHealth[] {
   const leader = peers.find(({ Leader }) => Leader);
   const own = reports.find(({ ID }) => ID === leader?.ID);
-  return own?.Leader ? reports : [];
+  if (!own?.Leader) return [];
+
+  const trailsFollower = !own.Healthy && !own.WriteFailure && reports.some(({ Healthy }) => Healthy);
+  return trailsFollower ? [] : reports;
 }
 
 /** Why autopilot rates a running server as unhealthy. Undefined for all other servers. */
