@@ -406,7 +406,8 @@ describe("consul apply -validate", () => {
 
 function jwt(): string {
   const now = Math.floor(Date.now() / 1000);
-  const parts = [{ alg: "ES256" }, { iat: now, exp: now + 3600, branch: "main" }];
+  // Deno signs deterministically, so only the ID makes two tokens differ.
+  const parts = [{ alg: "ES256" }, { jti: crypto.randomUUID(), iat: now, exp: now + 3600, branch: "main" }];
   const signed = parts.map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".");
   const signature = sign("sha256", Buffer.from(signed), { key: signingKeys.privateKey, dsaEncoding: "ieee-p1363" });
   return `${signed}.${signature.toString("base64url")}`;

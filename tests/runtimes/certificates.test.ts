@@ -68,11 +68,11 @@ describe("certificates", () => {
 
   it("Certificates.issue() stores a serial number as a positive integer without leading zeros", async () => {
     const [authority, keys] = await Promise.all([newAuthority(), certificates.createKeys()]);
-    for (const [serial, expected] of Object.entries({ "01ab": "01AB", ff00: "FF00", "0000f1": "F1" }))
-      assert.equal(
-        new X509Certificate(await certificates.issue(authority, keys.publicKey, { ...leaf, serial })).serialNumber,
-        expected,
-      );
+    for (const [serial, expected] of Object.entries({ "01ab": "01AB", ff00: "FF00", "0000f1": "F1" })) {
+      const { serialNumber } = new X509Certificate(await certificates.issue(authority, keys.publicKey, { ...leaf, serial }));
+      // Deno prints the first byte with one digit if it can.
+      assert.equal(serialNumber.padStart(expected.length, "0"), expected);
+    }
   });
 
   it("Certificates.issue() rejects an alternative name that is not ASCII", async () => {
