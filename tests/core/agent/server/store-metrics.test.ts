@@ -33,6 +33,6 @@ describe("RequestAndApplyMetrics", () => {
       store.onQuery({ kind: "serviceInstances", service: `s${number}`, tags: [`t${number}`] }, false);
     store.onQuery({ kind: "serviceInstances", service: "x".repeat(10_000) }, false);
     assert.ok(shown().length <= 10_000);
-    assert.equal(shown()[0], "consul.rpc.query  20001");
+    assert.equal(shown().at(-1), "consul.rpc.query  20001");
   });
 });
