@@ -1379,8 +1379,10 @@ export interface ConfigKeys {
       /** A PEM file with the private key of that certificate. */
       readonly key_file?: string | undefined;
       /**
-       * The cipher suites of TLS 1.2, by their IANA names and separated by commas. By default the
-       * runtime chooses.
+       * The cipher suites of TLS 1.2, by their IANA names and separated by commas. Only
+       * `TLS_ECDHE_…` suites are accepted. By default, the agent serves those with AES-GCM,
+       * ChaCha20-Poly1305 or AES-CBC with SHA-1, and uses the runtime's list for outgoing
+       * connections.
        */
       readonly tls_cipher_suites?: string | undefined;
       /**

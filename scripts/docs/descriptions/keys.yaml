@@ -352,7 +352,8 @@ TLS:
   tls.defaults.tls_min_version: The oldest version of TLS that is accepted, `TLSv1_2` or `TLSv1_3`. The
     default is 1.2, and older versions count as 1.2.
   tls.defaults.tls_cipher_suites: The cipher suites of TLS 1.2, by their IANA names and separated by
-    commas. By default the runtime chooses.
+    commas. Only `TLS_ECDHE_…` suites are accepted. By default, the agent serves those with AES-GCM,
+    ChaCha20-Poly1305 or AES-CBC with SHA-1, and uses the runtime's list for outgoing connections.
   tls.defaults.verify_incoming: Requires callers to present a certificate that one of the authorities
     has signed. It is off by default. A reload does not close open connections.
   tls.defaults.verify_outgoing: Uses TLS for all connections to servers, and verifies their
