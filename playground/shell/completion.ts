@@ -1,5 +1,6 @@
 /** The Tab key: programs, commands and flags of `consul`, agents, keys, names, paths and files. */
 
+import { commonPrefix } from "../../core/base/text/common-prefix.ts";
 import { text } from "../../core/base/bytes.ts";
 import { completions } from "../../plugins/cli/completion.ts";
 import { agentPrograms } from "./agents.ts";
@@ -23,10 +24,9 @@ export async function complete(line: string, process: Process): Promise<{ additi
   const words = (line.split(/[|;&\n]/).at(-1) ?? "").trimStart().split(/\s+/);
   const begun = (words.at(-1) ?? "").replace(/^@/, "");
   const choices = (await candidates(words, process)).filter((word) => word !== "" && word.startsWith(begun));
-  let commonPrefix = choices[0] ?? begun;
-  while (!choices.every((word) => word.startsWith(commonPrefix))) commonPrefix = commonPrefix.slice(0, -1);
-  const addition = commonPrefix.slice(begun.length).replace(/[\s'"\\|&;<>()`$#]/g, "\\$&");
-  return { addition: choices.length === 1 && !commonPrefix.endsWith("/") ? `${addition} ` : addition, choices };
+  const prefix = commonPrefix(choices);
+  const addition = prefix.slice(begun.length).replace(/[\s'"\\|&;<>()`$#]/g, "\\$&");
+  return { addition: choices.length === 1 && !prefix.endsWith("/") ? `${addition} ` : addition, choices };
 }
 
 async function candidates(words: readonly string[], process: Process): Promise<readonly string[]> {

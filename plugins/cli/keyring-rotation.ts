@@ -8,19 +8,16 @@
  * earlier run has left. It never promotes a key that it finds, because that may be a leaked one.
  */
 
-import { utf8 } from "../../core/base/bytes.ts";
 import { messageOf } from "../../core/base/errors/errors.ts";
 import type { QueryParameters } from "../../core/formats/go/url.ts";
 import { memberStatus } from "../ui/extension.ts";
 import { type Api, parseJsonBody } from "./api/api.ts";
 import { type Fields, fieldsOf, fieldText, recordListOf } from "./api/fields.ts";
+import { changeKey, type KeyChange, listPools } from "./api/keyring.ts";
 import { CommandError, orFail, printError } from "./command.ts";
 import { newGossipKey } from "./commands/keygen.ts";
 import type { CliContext } from "./context.ts";
 import { formatNames } from "./doctor/report.ts";
-
-export const keyringPath = "/v1/operator/keyring";
-export const keyringMethods = { install: "POST", use: "PUT", remove: "DELETE" } as const;
 
 export interface RotationOptions {
   readonly query: QueryParameters;
@@ -30,14 +27,12 @@ export interface RotationOptions {
 
 /** Returns the new key. Prints its progress to standard error. */
 export async function rotateGossipKey(context: CliContext, api: Api, { query, force }: RotationOptions): Promise<string> {
-  const pools = recordListOf(await orFail("Error listing the keys", api.getJson(keyringPath, query)));
+  const pools = await orFail("Error listing the keys", listPools(api, query));
   const oldKeys = keysOf(pools, "Keys");
   const [oldPrimary] = keysOf(pools, "PrimaryKeys");
   const newKey = newGossipKey(context);
 
-  function change(operation: keyof typeof keyringMethods, key: string): Promise<unknown> {
-    return api.request({ method: keyringMethods[operation], path: keyringPath, query, body: utf8(JSON.stringify({ Key: key })) });
-  }
+  const change = (kind: KeyChange["kind"], key: string): Promise<void> => changeKey(api, { kind, key }, query);
 
   /** A key change reaches only the running members, and does not fail because of the others. */
   async function beginStep(announcement: string): Promise<void> {

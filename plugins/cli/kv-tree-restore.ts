@@ -5,13 +5,13 @@
  * versions, which leave that state in the history, so a repetition completes an interrupted run.
  */
 
-import { equalBytes, utf8 } from "../../core/base/bytes.ts";
+import { equalBytes } from "../../core/base/bytes.ts";
 import { parseDuration } from "../../core/base/dates/parse-duration.ts";
 import type { EpochMillis } from "../../core/base/types/ids.ts";
 import { escapeUnprintable } from "../../core/formats/go/text.ts";
 import type { KvOperation } from "../shared/kv-transactions.ts";
-import { type Api, parseJsonBody } from "./api/api.ts";
-import { recordListOf } from "./api/fields.ts";
+import type { Api } from "./api/api.ts";
+import { findDenied } from "./api/authorize.ts";
 import { type HistoryGap, type KvVersion, readTreeHistory } from "./api/kv-history.ts";
 import { type KeyWriteError, tryKeys, writeKeys } from "./api/kv-writer.ts";
 import { type Call, CommandError, orFail, printError, printLine } from "./command.ts";
@@ -79,10 +79,9 @@ function parseTime(text: string, now: EpochMillis): EpochMillis {
 
 /** Otherwise a restore could stop halfway, at a key that the token may only read. */
 async function requireWriteAccess(api: Api, prefix: string): Promise<void> {
-  const body = utf8(JSON.stringify([{ Resource: "key", Segment: prefix, Access: "write-prefix" }]));
-  const response = await orFail("Error checking the token", api.post("/v1/internal/acl/authorize", {}, body));
-  const [decision] = recordListOf(parseJsonBody(response));
-  if (decision?.["Allow"] !== true)
+  const checking = findDenied(api, [{ resource: "key", action: "write-prefix", name: prefix }]);
+  const denied = await orFail("Error checking the token", checking);
+  if (denied.length > 0)
     throw new CommandError(`Error! Nothing was restored: the token needs key:write for all keys with the prefix "${prefix}".`);
 }
 

@@ -1,5 +1,5 @@
 /** Reads /v1/changes of the followed cluster, as blocking queries. */
-import { AgentError, type Cancel, type HttpClient, type Millis, oneLine, text } from "../../core/interfaces/plugin/mod.ts";
+import { AgentError, type Cancel, commonPrefix, type HttpClient, type Millis, oneLine, text } from "../../core/interfaces/plugin/mod.ts";
 import type { ReplicationStream, WireChange } from "./rows.ts";
 import type { FollowSettings } from "./settings.ts";
 
@@ -38,12 +38,6 @@ const keyStreamsMax = 4;
 export function configuredStreams({ kvPrefixes, services }: FollowSettings): readonly ReplicationStream[] {
   const prefixes = kvPrefixes.length <= keyStreamsMax ? kvPrefixes : [commonPrefix(kvPrefixes)];
   return [...prefixes.map((prefix) => ({ prefix })), ...(services.length > 0 ? [{}] : [])];
-}
-
-function commonPrefix([first = "", ...others]: readonly string[]): string {
-  const characters = [...first];
-  while (!others.every((other) => other.startsWith(characters.join("")))) characters.pop();
-  return characters.join("");
 }
 
 export class OriginClient {

@@ -104,6 +104,7 @@ export type { WarningSink, WarningType } from "../../base/warnings/warnings.ts";
 export { type Bytes, concat, emptyBytes, fileText, fromBase64, text, utf8 } from "../../base/bytes.ts";
 export { deepEqual } from "../../base/objects/deep-equal.ts";
 export { isObject } from "../../base/objects/json.ts";
+export { commonPrefix } from "../../base/text/common-prefix.ts";
 export { oneLine } from "../../base/text/one-line.ts";
 export { redactUrl } from "../../base/text/redact-url.ts";
 export type { Json, JsonObject, StringMap } from "../../base/types/json.ts";

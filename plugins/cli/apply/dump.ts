@@ -3,11 +3,11 @@
 import { type Bytes, utf8 } from "../../../core/base/bytes.ts";
 import { escapeUnprintable } from "../../../core/formats/go/text.ts";
 import { type Api, ApiError } from "../api/api.ts";
+import { isFeatureOff } from "../api/authorize.ts";
 import { CommandError, printError, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { manifestFile } from "./directory.ts";
 import { kinds } from "./kinds/kinds.ts";
-import { isFeatureOff } from "./permissions.ts";
 import { orExplain, showProgress } from "./report.ts";
 import type { FileTree, Kind, Listing } from "./resource.ts";
 

@@ -3,16 +3,16 @@
  * of all datacenters.
  */
 
-import { utf8 } from "../../../core/base/bytes.ts";
 import { messageOf } from "../../../core/base/errors/errors.ts";
 import type { QueryParameters } from "../../../core/formats/go/url.ts";
 import { type Api, openApi } from "../api/api.ts";
-import { type Fields, fieldsOf, recordListOf } from "../api/fields.ts";
+import { type Fields, fieldsOf } from "../api/fields.ts";
+import { changeKey, type KeyChange, listPools } from "../api/keyring.ts";
 import { clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, printError, printLine } from "../command.ts";
 import { commandHelp } from "../command-help.ts";
 import { switchFlag, textFlag } from "../flags.ts";
-import { keyringMethods, keyringPath, rotateGossipKey } from "../keyring-rotation.ts";
+import { rotateGossipKey } from "../keyring-rotation.ts";
 
 const flags = {
   rotate: switchFlag("Replace the key of all members with a new one, and print it. Needs keyring:write and node:read."),
@@ -53,7 +53,7 @@ The exit code is 1 if a member returned an error or did not respond.`,
   run,
 });
 
-type Action = { readonly kind: "install" | "use" | "remove"; readonly key: string } | { readonly kind: "list" | "list-primary" };
+type Action = KeyChange | { readonly kind: "list" | "list-primary" };
 
 async function run(call: Call<typeof flags>): Promise<number> {
   const { context, flags: given } = call;
@@ -112,15 +112,10 @@ function actionsOf(given: Call<typeof flags>["flags"]): readonly (Action | { rea
 /** Carries out the action and returns the lines to print. */
 async function act(api: Api, action: Action, query: QueryParameters): Promise<readonly string[]> {
   if (!("key" in action)) {
-    const pools = recordListOf(await api.getJson(keyringPath, query));
+    const pools = await listPools(api, query);
     return pools.flatMap((pool) => poolLines(pool, action.kind === "list" ? "Keys" : "PrimaryKeys"));
   }
-  await api.request({
-    method: keyringMethods[action.kind],
-    path: keyringPath,
-    query,
-    body: utf8(JSON.stringify({ Key: action.key })),
-  });
+  await changeKey(api, action, query);
   return [];
 }
 

@@ -1,6 +1,7 @@
 /** A key is a file below kv/. Those that cannot be files are in kv.json, as in `kv export`. */
 
 import { type Bytes, emptyBytes, fileText, utf8 } from "../../../../core/base/bytes.ts";
+import { commonPrefix } from "../../../../core/base/text/common-prefix.ts";
 import { stringifyWithExactFlags } from "../../../../core/formats/http-api/kv-flags.ts";
 import { type ImportEntry, parseKvExport } from "../../../shared/kv-export-file.ts";
 import { type KvOperation, urlSafePrefix } from "../../../shared/kv-transactions.ts";
@@ -99,11 +100,5 @@ const prefixesMax = 64;
 /** A few prefixes that cover all these keys, and little else. */
 export function keyPrefixesOf(names: readonly string[]): readonly string[] {
   const groups = [...Map.groupBy(names, (name) => name.split("/", 1)[0]).values()];
-  return (groups.length > prefixesMax ? [names] : groups).map((group) => urlSafePrefix(group.reduce(commonPrefix)));
-}
-
-function commonPrefix(left: string, right: string): string {
-  let length = left.length;
-  while (!right.startsWith(left.slice(0, length))) length--;
-  return left.slice(0, length);
+  return (groups.length > prefixesMax ? [names] : groups).map((group) => urlSafePrefix(commonPrefix(group)));
 }
