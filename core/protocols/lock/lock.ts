@@ -3,9 +3,9 @@
  * its users only send the requests (agent.ts) and run the work.
  *
  * ```
- * lock.ts ─► mutex.ts or semaphore.ts ─► predecessors.ts    who may acquire
- *    ├─────► monitor.ts                                     is the key still ours?
- *    └─────► lease.ts                                       is the session still ours?
+ * lock.ts ─► mutex.ts or semaphore.ts ─► previous-holders.ts   who may acquire
+ *    ├─────► monitor.ts                                        is the key still ours?
+ *    └─────► lease.ts                                          is the session still ours?
  * ```
  *
  * `proconsul/client/basic` loads this folder as a separate file, so it must import no module that
@@ -21,7 +21,7 @@ import { cleanupTimeout, type Lease, startLease } from "./lease.ts";
 import { type Blocking, type Contender, keyBelow, type Lockable, readWait, responseTimeout } from "./lockable.ts";
 import { type MonitorOptions, monitor } from "./monitor.ts";
 import { Mutex, type OwnKey, refuseData } from "./mutex.ts";
-import { PreviousHolders } from "./predecessors.ts";
+import { PreviousHolders } from "./previous-holders.ts";
 import { Semaphore } from "./semaphore.ts";
 
 const releaseAttemptsMax = 12;
@@ -70,7 +70,7 @@ export interface HeldLock {
 /** Waits for a lock. Resolves with undefined after `stop` or the deadline. */
 export async function acquireLock(agent: LockAgent, options: AcquireOptions): Promise<HeldLock | undefined> {
   const { prefix, limit, ownKey, value, conflict, sessionName, ttl, stop, deadline = Infinity } = options;
-  const predecessors = new PreviousHolders(agent);
+  const previousHolders = new PreviousHolders(agent);
   // The key of a contender that has crashed would otherwise stay for ever.
   const behavior = limit > 1 ? "delete" : undefined;
   let hasHadSession = false;
@@ -87,7 +87,7 @@ export async function acquireLock(agent: LockAgent, options: AcquireOptions): Pr
     hasHadSession = true;
     options.onSession?.();
 
-    const contender = { agent, session: lease.id, predecessors, value, conflict };
+    const contender = { agent, session: lease.id, previousHolders, value, conflict };
     const lockable =
       limit > 1 ? new Semaphore(contender, prefix, limit) : new Mutex(contender, keyBelow(prefix, ".lock"), ownKey);
     let fence: number | undefined;

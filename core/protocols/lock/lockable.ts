@@ -3,7 +3,7 @@
 import type { Cancel } from "../../base/types/cancel.ts";
 import type { Millis } from "../../base/types/ids.ts";
 import { type LockAgent, type LockEntry, type ReadResult, type RequestLimits, readKeys, writeKey } from "./agent.ts";
-import type { PreviousHolders } from "./predecessors.ts";
+import type { PreviousHolders } from "./previous-holders.ts";
 
 /** The flags by which Consul's Go client recognizes its keys. */
 export const lockFlags = 0x2ddccbc058a50c18n;
@@ -38,7 +38,7 @@ export interface Lockable {
   read(options: ReadOptions): Promise<ReadResult>;
   /** Also completes an earlier attempt that a failed request has interrupted. */
   attempt(entries: readonly LockEntry[], cancel: Cancel): Promise<AcquireResult>;
-  standing(entries: readonly LockEntry[]): LockStatus;
+  statusOf(entries: readonly LockEntry[]): LockStatus;
   release(limits: RequestLimits): Promise<void>;
   /** Removes the key NAME/.lock, unless others are using it. */
   cleanUp(): Promise<"removed" | "in use">;
@@ -47,7 +47,7 @@ export interface Lockable {
 export interface Contender {
   readonly agent: LockAgent;
   readonly session: string;
-  readonly predecessors: PreviousHolders;
+  readonly previousHolders: PreviousHolders;
   /** Is stored while the lock is held. */
   readonly value: Uint8Array<ArrayBuffer> | undefined;
   /** Creates the error for a key that is used in another way. */

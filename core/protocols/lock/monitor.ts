@@ -46,13 +46,13 @@ export async function monitor(agent: LockAgent, lockable: Lockable, options: Mon
     const timeout = isLong ? longResponseTimeout : responseTimeout;
     const limits = { timeout, isLong, isBackground: true, cancel: ended };
     const { entries, index } = await lockable.read({ blocking, consistency: { consistent: "" }, ...limits });
-    const standing = lockable.standing(entries);
+    const status = lockable.statusOf(entries);
     lastIndex = index;
     longFailures = 0;
 
-    if (standing === "held" || ended.aborted) return;
+    if (status === "held" || ended.aborted) return;
     onLost("its key or its session was removed");
-    if (standing !== "replaced") return;
+    if (status !== "replaced") return;
     ended.abort();
     onReplaced?.();
   }

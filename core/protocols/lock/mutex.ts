@@ -83,7 +83,7 @@ export class Mutex implements Lockable {
     return result;
   }
 
-  standing(entries: readonly LockEntry[]): LockStatus {
+  statusOf(entries: readonly LockEntry[]): LockStatus {
     if (this.#holdersOf(entries).length > 0) return "replaced";
     const keysHeld = entries.filter(({ session }) => session === this.#contender.session).length;
     const keysNeeded = this.#secondKey === undefined ? 1 : 2;
@@ -119,12 +119,12 @@ export class Mutex implements Lockable {
   }
 
   async #acquire(entries: readonly LockEntry[], cancel: Cancel): Promise<AcquireResult> {
-    const { predecessors, session, value = "" } = this.#contender;
+    const { previousHolders, session, value = "" } = this.#contender;
     const holders = this.#holdersOf(entries);
-    predecessors.see(holders);
+    previousHolders.observe(holders);
     if (holders.length > 0) return "taken";
-    const stopping = await predecessors.stopping(cancel);
-    if (stopping.length > 0) return "delayed";
+    const active = await previousHolders.findActive(cancel);
+    if (active.length > 0) return "delayed";
 
     this.#state = "tried";
     if (this.#secondKey === undefined) {
@@ -150,7 +150,7 @@ export class Mutex implements Lockable {
   }
 
   #fenceIn(entries: readonly LockEntry[]): number | undefined {
-    if (this.standing(entries) !== "held") return undefined;
+    if (this.statusOf(entries) !== "held") return undefined;
     return Math.max(...entries.map(({ index }) => index));
   }
 

@@ -53,35 +53,35 @@ export class Semaphore implements Lockable {
   }
 
   async attempt(entries: readonly LockEntry[], cancel: Cancel): Promise<AcquireResult> {
-    const { session, predecessors } = this.#contender;
+    const { session, previousHolders } = this.#contender;
     const entry = this.#find(entries);
     const { limit, holders } = this.#decode(entry);
     if (limit !== this.#limit) throw this.#limitConflict(limit);
 
     // The own key gets its value after the slot, so its index is then the fence.
     const own = entries.find(({ key }) => key === this.#ownKey);
-    if (this.standing(entries) === "held") return own?.text ? own.index : this.#writeFence(cancel);
+    if (this.statusOf(entries) === "held") return own?.text ? own.index : this.#writeFence(cancel);
 
     const isWaiting = own?.session === session && own.text === "";
     if (!isWaiting && (await this.#writeOwnKey("", cancel)) === undefined) return "delayed";
 
-    const living = [...holders].filter((holder) => holder !== session && isAlive(holder, entries));
-    const dead = [...holders].filter((holder) => holder !== session && !living.includes(holder));
-    predecessors.see(living, dead);
-    if (living.length >= limit) return "taken";
+    const alive = [...holders].filter((holder) => holder !== session && isAlive(holder, entries));
+    const dead = [...holders].filter((holder) => holder !== session && !alive.includes(holder));
+    previousHolders.observe(alive, dead);
+    if (alive.length >= limit) return "taken";
 
-    const stopping = await predecessors.stopping(cancel);
-    const kept = [...living];
+    const active = await previousHolders.findActive(cancel);
+    const kept = [...alive];
     for (const holder of dead) {
-      if (stopping.includes(holder) || !(await this.#removeKeyOf(holder, cancel))) kept.push(holder);
+      if (active.includes(holder) || !(await this.#removeKeyOf(holder, cancel))) kept.push(holder);
     }
 
-    if (new Set([...kept, ...stopping]).size >= limit) return "delayed";
+    if (new Set([...kept, ...active]).size >= limit) return "delayed";
     const hasSlot = await this.#swap(entry, new Set([...kept, session]), { cancel });
     return hasSlot ? this.#writeFence(cancel) : "outdated";
   }
 
-  standing(entries: readonly LockEntry[]): LockStatus {
+  statusOf(entries: readonly LockEntry[]): LockStatus {
     const { session } = this.#contender;
     const entry = entries.find(({ key }) => key === this.#lockKey);
     if (entry?.flags !== semaphoreFlags) return "lost";

@@ -61,7 +61,7 @@ export async function apply(context: CliContext, api: Api, { path, isDryRun, pru
     if (!isJson) context.host.stdout(changes.map((change) => formatChange(change, { withDiff: isDryRun })).join(""));
   };
   if (isDryRun) print(plan.changes);
-  else await carryOut({ context, api, print }, directory.owner, plan);
+  else await executePlan({ context, api, print }, directory.owner, plan);
 
   printLine(context, isJson ? formatJson(report) : formatKept(report) + formatSummary(report));
   return isDryRun && report.changes.length > 0 ? hasChangesExitCode : 0;
@@ -81,7 +81,7 @@ interface Dependencies {
   readonly print: (changes: readonly Change[]) => void;
 }
 
-async function carryOut({ context, api, print }: Dependencies, owner: string, plan: Plan): Promise<void> {
+async function executePlan({ context, api, print }: Dependencies, owner: string, plan: Plan): Promise<void> {
   const { changes } = plan;
   const created = new Map<string, string>();
   let done = 0;

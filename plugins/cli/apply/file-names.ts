@@ -3,7 +3,7 @@
 import { exceedsUtf8Length } from "../../../core/base/bytes.ts";
 
 /** Hidden files, such as .git, and what editors, merges and file managers leave behind. */
-const litter = /^\.|~$|^#.*#$|\.(?:swp|swo|bak|orig|rej|tmp)$|^(?:thumbs\.db|desktop\.ini)$/i;
+const ignoredNamePattern = /^\.|~$|^#.*#$|\.(?:swp|swo|bak|orig|rej|tmp)$|^(?:thumbs\.db|desktop\.ini)$/i;
 
 const forbiddenOnWindows = /[<>:"\\|?*\p{C}]|[. ]$|~\d/u;
 const deviceOnWindows = /^(?:con|conin\$|conout\$|prn|aux|nul|com[\d\u00b9\u00b2\u00b3]|lpt[\d\u00b9\u00b2\u00b3]) *(?:\.|$)/i;
@@ -11,7 +11,7 @@ const deviceOnWindows = /^(?:con|conin\$|conout\$|prn|aux|nul|com[\d\u00b9\u00b2
 const pathBytesMax = 200;
 
 export function isIgnoredName(name: string): boolean {
-  return litter.test(name);
+  return ignoredNamePattern.test(name);
 }
 
 function isPortablePath(path: string): boolean {

@@ -24,9 +24,9 @@ export async function orderMeshChanges(api: Api, changes: readonly Change[]): Pr
   const entries = changes.filter(({ kind }) => kind === configEntries).sort((left, right) => rankOf(left) - rankOf(right));
   const usual = changes.map((change) => (change.kind === configEntries ? (entries.shift() as Change) : change));
 
-  // Without the entries that ACLs hide, a rehearsal would refuse valid changes.
+  // Without the entries that ACLs hide, a simulation would refuse valid changes.
   const { resources, isFiltered } = await readEntries(api, { withIdIntentions: true });
-  return isFiltered ? usual : rehearse(resources, usual);
+  return isFiltered ? usual : simulate(resources, usual);
 }
 
 /** Writes come first, from the defaults to the gateways, and then deletions in reverse. */
@@ -36,7 +36,7 @@ function rankOf({ before, after }: Change): number {
 }
 
 /** Tries the changes on a catalog in memory, and puts off each one that it refuses. */
-function rehearse(stored: readonly Resource[], changes: readonly Change[]): readonly Change[] {
+function simulate(stored: readonly Resource[], changes: readonly Change[]): readonly Change[] {
   const catalog = new Catalog();
   const run = (command: ConnectCommand) => catalog.apply(catalog.lastIndex + 1, { ...command, format: dataFormat });
   for (const resource of stored) run({ kind: "configEntryPut", entry: entryOf(resource), isCopy: true });

@@ -26,7 +26,7 @@ export class PreviousHolders {
   }
 
   /** Notes the present holders, and former ones that the keys still name. */
-  see(holders: readonly string[], former: readonly string[] = []): void {
+  observe(holders: readonly string[], former: readonly string[] = []): void {
     const now = this.#agent.clock.monotonic();
     for (const id of [...this.#holders, ...former]) {
       if (!this.#former.has(id)) this.#former.set(id, now + sessionTtlDefault);
@@ -40,7 +40,7 @@ export class PreviousHolders {
   }
 
   /** The sessions of former holders that may still be at work. */
-  async stopping(cancel: Cancel): Promise<readonly string[]> {
+  async findActive(cancel: Cancel): Promise<readonly string[]> {
     const found: string[] = [];
     for (const [id, until] of this.#former) {
       if (until > this.#agent.clock.monotonic() && (await this.#isLease(id, cancel))) found.push(id);
