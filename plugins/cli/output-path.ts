@@ -6,6 +6,7 @@ import type { CliContext } from "./context.ts";
 
 /** The system's own links, such as /dev/stdout. All users can write to the two exceptions. */
 const systemLink = /^\/(?:dev\/(?!shm\/|mqueue\/)|proc\/self\/fd\/)/;
+const temporarySuffix = /\.[0-9a-f]{16}\.tmp$/;
 
 /**
  * True for a pipe, a device or an open descriptor, which is written to. Anything else is to be
@@ -24,12 +25,26 @@ export async function replaceFile(
   { host, crypto }: CliContext,
   { path, content, mode }: { readonly path: string; readonly content: string; readonly mode: number },
 ): Promise<void> {
-  const unfinished = `${path}.${crypto.randomBytes(8).toHex()}`;
+  await removeTemporaryFiles(host, path);
+
+  const temporary = `${path}.${crypto.randomBytes(8).toHex()}.tmp`;
   try {
-    await host.createFile(unfinished, utf8(content), mode);
-    await host.renameFile(unfinished, path);
+    await host.createFile(temporary, utf8(content), mode);
+    await host.renameFile(temporary, path);
   } catch (error) {
-    await host.removeFile(unfinished).catch(() => {});
+    await host.removeFile(temporary).catch(() => {});
     throw error;
+  }
+}
+
+/** Removes what interrupted runs of `replaceFile` have left, because it may contain a secret. */
+async function removeTemporaryFiles(host: Files, path: string): Promise<void> {
+  const nameStart = (host.withSlashes?.(path) ?? path).lastIndexOf("/") + 1;
+  const directory = path.slice(0, nameStart);
+  // A directory may be writable but not readable, and may have files of other users.
+  const names = await host.readDirectory(directory || ".").catch(() => []);
+  for (const name of names) {
+    const isLeftOver = temporarySuffix.test(name) && directory + name.replace(temporarySuffix, "") === path;
+    if (isLeftOver) await host.removeFile(directory + name).catch(() => {});
   }
 }

@@ -1,6 +1,6 @@
 /** `consul tls renew`, with the listings of docs/guides/rotation.md. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { readdirSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { Page } from "../support/listings.ts";
@@ -9,6 +9,7 @@ import { consulPath, RunningAgent, run, temporaryFolder } from "../support/progr
 import { waitFor } from "../support/wait-limit.ts";
 
 const guide = new Page("docs/guides/rotation.md");
+const rotatedKey = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=";
 
 async function workstation(init: string) {
   const cwd = temporaryFolder();
@@ -46,13 +47,15 @@ describe("consul tls renew", () => {
     assert.equal(statSync(path("cli/cli-key.pem")).mode & 0o777, 0o600);
   });
 
-  it("`consul tls renew` writes nothing for a wrong directory, an untrusted CA or a name that is taken", async () => {
+  it("`consul tls renew` writes nothing for a wrong directory, an untrusted CA, a name that is taken or no gossip key", async () => {
     const { read, attempt } = await workstation("s1=10.0.0.1");
     const before = read("s1/server.pem");
     for (const [commands, expected] of [
       ["consul tls renew -dir=none", /Name the directory of "consul tls init" with -dir/],
       ["consul tls renew -dir=.", /must contain one CA key/],
-      ["consul tls renew s1=10.0.0.2", /s1 is for a server at another address/],
+      [`consul tls renew -encrypt=${rotatedKey} s1=10.0.0.2`, /s1 is for a server at another address/],
+      ["consul tls renew s2=10.0.0.2", /needs the current gossip key. Run "consul keyring -list-primary"/],
+      ["consul tls renew -encrypt=c2hvcnQ= s2=10.0.0.2", /-encrypt is not a gossip key/],
       ["consul tls ca create; mv consul-agent-ca* consul-tls; consul tls renew", /ca.pem does not contain the CA/],
     ] as const) {
       const { code, stderr } = await attempt(commands);
@@ -62,15 +65,26 @@ describe("consul tls renew", () => {
     assert.equal(read("s1/server.pem"), before);
   });
 
-  it("a server from `consul tls renew NAME=ADDRESS` joins, and the guide's steps replace the CA of both servers", async () => {
+  it("`consul tls renew NAME=ADDRESS` completes an interrupted run, removes its temporary files, and updates the key", async () => {
+    const { path, read, type } = await workstation("s1=10.0.0.1");
+    const add = (key: string) => type(`consul tls renew -encrypt=${key} s2=10.0.0.2`);
+    const otherKey = "A".repeat(32);
+    await add(otherKey);
+    for (const name of ["server.pem", "server-key.pem", "acl.hcl"])
+      renameSync(path(`s2/${name}`), path(`s2/${name}.0123456789abcdef.tmp`));
+    writeFileSync(path("s2/tls.hcl.old"), "");
+    await add(otherKey);
+    assert.deepEqual(readdirSync(path("s2")).sort(), [...readdirSync(path("s1")), "tls.hcl.old"].sort());
+
+    const before = read("s2/tls.hcl");
+    await add(rotatedKey);
+    assert.deepEqual(read("s2/tls.hcl").match(/^encrypt.*/gm), [`encrypt = "${rotatedKey}"`]);
+    assert.equal(read("s2/tls.hcl"), before.replace(otherKey, rotatedKey));
+  });
+
+  it("a server from `consul tls renew NAME=ADDRESS` joins after a key rotation, and the guide's steps replace the CA of both servers", async () => {
     const { network } = await ownPortRange();
     const { path, read, certificate, type } = await workstation(`-config-dir . s1=${network}.0.1`);
-    const add = `consul tls renew s2=${network}.0.2`;
-    await type(add);
-    // An interrupted run has not written the certificate, nor perhaps other files.
-    for (const name of ["server.pem", "acl.hcl"]) renameSync(path(`s2/${name}`), path(name));
-    await type(add);
-    assert.deepEqual(readdirSync(path("s2")), readdirSync(path("s1")));
 
     function start(host: number): Promise<RunningAgent> {
       const address = `${network}.0.${host}`;
@@ -81,12 +95,20 @@ describe("consul tls renew", () => {
       ];
       return RunningAgent.start({ address, args, cwd: path(`s${host}`), ready: /Synced node info/ });
     }
-    const servers = await Promise.all([start(1), start(2)]);
+    const first = await start(1);
+    const servers = [first];
     try {
-      const headers = { "X-Consul-Token": read("management.token").trim() };
+      const token = read("management.token").trim();
+      const rotation = await run(consulPath, ["keyring", "-rotate", `-http-addr=${network}.0.1:8500`, `-token=${token}`]);
+      assert.equal(rotation.code, 0, rotation.stderr);
+      await type(`consul tls renew -encrypt=${rotation.stdout.trim()} s2=${network}.0.2`);
+      const second = await start(2);
+      servers.push(second);
+
+      const headers = { "X-Consul-Token": token };
       const write = (server: RunningAgent) => server.request("PUT", "/v1/kv/a", "1", headers);
       await waitFor(
-        () => write(servers[1]),
+        () => write(second),
         ({ status }) => status === 200,
       );
 

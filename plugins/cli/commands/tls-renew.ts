@@ -5,11 +5,12 @@
  * reload or restart at a moment when its certificate and its key do not match.
  */
 
-import { fileText } from "../../../core/base/bytes.ts";
+import { fileText, fromBase64 } from "../../../core/base/bytes.ts";
 import type { Millis } from "../../../core/base/types/ids.ts";
 import { procedures } from "../../../core/base/warnings/procedures.ts";
 import { readCertificates, readPrivateKey } from "../../../core/formats/codec/pem.ts";
 import type { CertificateWithKey, Validity } from "../../../core/ports/certificates.ts";
+import { Keyring } from "../../../core/protocols/swim/keyring.ts";
 import {
   type AgentCertificateFields,
   certificateFlags,
@@ -21,12 +22,14 @@ import {
 } from "../certificate-files.ts";
 import { type Call, CommandError, defineCommand, orFail, printError, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
+import { textFlag } from "../flags.ts";
 import { replaceFile } from "../output-path.ts";
 import { hclOf, parseServers, type Server } from "./tls-init.ts";
 
 const flags = {
   days: certificateFlags.days,
   dir: { kind: "string", initial: "consul-tls", placeholder: "path", help: "Directory that consul tls init has created." },
+  encrypt: textFlag("The cluster's current gossip key. Required for a new server.", "key"),
 } as const;
 
 export const command = defineCommand({
@@ -36,11 +39,12 @@ Renews all certificates in the directory that "consul tls init" has created. The
 you copy only one file to each machine, and its agent loads it within seconds. A missing private key is created.
 
 With NAME=ADDRESS, it instead creates the directory of a new server, with a certificate and the configuration of the others.
+Give it the gossip key that "consul keyring -list-primary" shows, because the one from "consul tls init" may have been rotated.
 
 You can interrupt the command, and run it again.`,
   examples: [
     { purpose: "Renew all certificates", line: "consul tls renew" },
-    { purpose: "Create the files of a new server", line: "consul tls renew s4=10.0.0.4" },
+    { purpose: "Create the files of a new server", line: "consul tls renew -encrypt=KEY s4=10.0.0.4" },
   ],
   flags,
   flagsAnywhere: true,
@@ -53,13 +57,14 @@ const authorityKeySuffix = "-agent-ca-key.pem";
 const clockSkewMax: Millis = 3_600_000;
 /** The settings in tls.hcl that differ between servers, or would start a second cluster. */
 const ownSettingPattern = /^(?:(?:node_name|advertise_addr) *=.*|bootstrap_expect *= *1 *)\r?\n/gm;
+const encryptSettingPattern = /^encrypt *=.*\r?\n?/gm;
 
 /** The directory of one machine, and the names in its certificate. */
-interface Holder extends Omit<AgentCertificateFields, keyof Validity> {
+interface MachineDirectory extends Omit<AgentCertificateFields, keyof Validity> {
   readonly folder: string;
 }
 
-interface Signer {
+interface Issuer {
   readonly authority: CertificateWithKey;
   readonly validity: Validity;
 }
@@ -67,34 +72,48 @@ interface Signer {
 async function run(call: Call<typeof flags>): Promise<number> {
   const { context, flags, args } = call;
   const servers = parseServers(args);
-  const signer = await readSigner(context, flags);
-  const holders = await orFail("Error reading the certificates", findHolders(context, flags.dir));
-  const model = holders.find(({ role }) => role === "server");
-  if (model === undefined) throw new CommandError(`${flags.dir} contains no directory with a server.pem.`);
-  for (const holder of holders) await requireTrust(context, holder, signer.authority);
+  if (servers.length > 0) requireGossipKey(flags.encrypt);
+  else if (flags.encrypt !== "") throw new CommandError("-encrypt is only for a new server. Also give NAME=ADDRESS.");
+
+  const issuer = await readIssuer(context, flags);
+  const machines = await orFail("Error reading the certificates", findMachineDirectories(context, flags.dir));
+  const template = machines.find(({ role }) => role === "server");
+  if (template === undefined) throw new CommandError(`${flags.dir} contains no directory with a server.pem.`);
+  for (const machine of machines) await requireTrust(context, machine, issuer.authority);
 
   if (servers.length === 0) {
-    for (const holder of holders) await issue(context, holder, signer);
+    for (const machine of machines) await issue(context, machine, issuer);
     printLine(
       context,
-      `\nThe certificates are valid until ${dateOf(signer.validity.notAfter)}. Copy each saved file to its machine.`,
+      `\nThe certificates are valid until ${dateOf(issuer.validity.notAfter)}. Copy each saved file to its machine.`,
     );
     return 0;
   }
 
   for (const server of servers) {
     const folder = `${flags.dir}/${server.folder}`;
-    const existing = holders.find((holder) => holder.folder === folder);
+    const existing = machines.find((machine) => machine.folder === folder);
     if (existing !== undefined) requireAddress(existing, server);
+
+    const machine = existing ?? (await createServerDirectory(context, { server, folder, template }));
+    const settings = existing ? await read(context, `${folder}/tls.hcl`) : await settingsFor(context, server, template);
+    await save(context, `${folder}/tls.hcl`, withGossipKey(settings, flags.encrypt), secretMode);
     // The certificate is written last, because it marks a directory as complete.
-    await issue(context, existing ?? (await configureServer(context, { server, folder, model })), signer);
+    await issue(context, machine, issuer);
   }
-  printLine(context, '\nBefore you copy the files to the server, check that "encrypt" in tls.hcl is the key that');
-  printLine(context, '"consul keyring -list" shows. It is out of date if you have rotated the gossip key.');
   return 0;
 }
 
-async function readSigner(context: CliContext, { dir, days }: Call<typeof flags>["flags"]): Promise<Signer> {
+/** The key in the other directories may have been rotated, and the cluster may be out of reach. */
+function requireGossipKey(encoded: string): void {
+  const decoded = fromBase64(encoded);
+  if ("bytes" in decoded && Keyring.isKey(decoded.bytes)) return;
+
+  const problem = encoded === "" ? "A new server needs the current gossip key" : "-encrypt is not a gossip key";
+  throw new CommandError(`${problem}. Run "consul keyring -list-primary" on a server, and give that key with -encrypt=KEY.`);
+}
+
+async function readIssuer(context: CliContext, { dir, days }: Call<typeof flags>["flags"]): Promise<Issuer> {
   const wanted = validityOf(context, days);
   const advice = 'Name the directory of "consul tls init" with -dir';
   const names = await orFail(`${advice}. Error reading ${dir}`, context.host.readDirectory(dir));
@@ -115,21 +134,21 @@ async function readSigner(context: CliContext, { dir, days }: Call<typeof flags>
   return { authority: { cert, key }, validity };
 }
 
-async function findHolders(context: CliContext, dir: string): Promise<readonly Holder[]> {
+async function findMachineDirectories(context: CliContext, dir: string): Promise<readonly MachineDirectory[]> {
   const { host } = context;
-  const holders: Holder[] = [];
+  const machines: MachineDirectory[] = [];
   for (const name of await host.readDirectory(dir)) {
     const folder = `${dir}/${name}`;
     if ((await host.stat(folder))?.kind !== "directory") continue;
 
     const files = await host.readDirectory(folder);
     const role = roles.find((role) => files.includes(`${role}.pem`));
-    if (role !== undefined) holders.push(await readHolder(context, folder, role));
+    if (role !== undefined) machines.push(await readMachineDirectory(context, folder, role));
   }
-  return holders;
+  return machines;
 }
 
-async function readHolder(context: CliContext, folder: string, role: Holder["role"]): Promise<Holder> {
+async function readMachineDirectory(context: CliContext, folder: string, role: MachineDirectory["role"]): Promise<MachineDirectory> {
   const path = `${folder}/${role}.pem`;
   const describing = requireCertificatesPort(context).describe(await read(context, path));
   const { dnsNames, ipAddresses } = await orFail(`Error reading ${path}`, describing);
@@ -142,7 +161,7 @@ async function readHolder(context: CliContext, folder: string, role: Holder["rol
 }
 
 /** An agent with a certificate from a CA that the others do not trust would be cut off. */
-async function requireTrust(context: CliContext, { folder }: Holder, authority: CertificateWithKey): Promise<void> {
+async function requireTrust(context: CliContext, { folder }: MachineDirectory, authority: CertificateWithKey): Promise<void> {
   const path = `${folder}/ca.pem`;
   const trusted = readCertificates(await read(context, path), path);
   if (trusted.some((cert) => authority.cert.includes(cert))) return;
@@ -150,7 +169,7 @@ async function requireTrust(context: CliContext, { folder }: Holder, authority: 
 }
 
 /** Repeating the command for a server must not pass for a change of its address. */
-function requireAddress({ folder, dnsNames = [], ipAddresses = [] }: Holder, { address }: Server): void {
+function requireAddress({ folder, dnsNames = [], ipAddresses = [] }: MachineDirectory, { address }: Server): void {
   if ([...dnsNames, ...ipAddresses].includes(address)) return;
   throw new CommandError(
     `${folder} is for a server at another address than ${address}. To reuse its name, move it elsewhere first.\n` +
@@ -162,26 +181,32 @@ interface NewServer {
   readonly server: Server;
   readonly folder: string;
   /** The server whose configuration is copied. */
-  readonly model: Holder;
+  readonly template: MachineDirectory;
 }
 
-async function configureServer(context: CliContext, { server, folder, model }: NewServer): Promise<Holder> {
-  const { name, address, isIp } = server;
-  const own = hclOf({ node_name: name, advertise_addr: isIp ? address : undefined });
-  const common = (await read(context, `${model.folder}/tls.hcl`)).replace(ownSettingPattern, "");
-
+async function createServerDirectory(context: CliContext, { server, folder, template }: NewServer): Promise<MachineDirectory> {
+  const { address, isIp } = server;
   await orFail(`Error creating ${folder}`, context.host.makeDirectory(folder));
-  await save(context, `${folder}/ca.pem`, await read(context, `${model.folder}/ca.pem`), publicMode);
-  await save(context, `${folder}/tls.hcl`, own + common, secretMode);
-  if ((await context.host.stat(`${model.folder}/acl.hcl`)) !== undefined)
-    await save(context, `${folder}/acl.hcl`, await read(context, `${model.folder}/acl.hcl`), secretMode);
+  await save(context, `${folder}/ca.pem`, await read(context, `${template.folder}/ca.pem`), publicMode);
+  if ((await context.host.stat(`${template.folder}/acl.hcl`)) !== undefined)
+    await save(context, `${folder}/acl.hcl`, await read(context, `${template.folder}/acl.hcl`), secretMode);
 
-  return { ...model, folder, dnsNames: isIp ? [] : [address], ipAddresses: isIp ? [address] : [] };
+  return { ...template, folder, dnsNames: isIp ? [] : [address], ipAddresses: isIp ? [address] : [] };
 }
 
-async function issue(context: CliContext, holder: Holder, { authority, validity }: Signer): Promise<void> {
+async function settingsFor(context: CliContext, { name, address, isIp }: Server, template: MachineDirectory): Promise<string> {
+  const own = hclOf({ node_name: name, advertise_addr: isIp ? address : undefined });
+  const common = (await read(context, `${template.folder}/tls.hcl`)).replace(ownSettingPattern, "");
+  return own + common;
+}
+
+function withGossipKey(settings: string, encrypt: string): string {
+  return hclOf({ encrypt }) + settings.replace(encryptSettingPattern, "");
+}
+
+async function issue(context: CliContext, machine: MachineDirectory, { authority, validity }: Issuer): Promise<void> {
   const certificates = requireCertificatesPort(context);
-  const stem = `${holder.folder}/${holder.role}`;
+  const stem = `${machine.folder}/${machine.role}`;
   const keyPath = `${stem}-key.pem`;
   if ((await context.host.stat(keyPath)) === undefined) {
     const { privateKey } = await certificates.createKeys();
@@ -189,7 +214,7 @@ async function issue(context: CliContext, holder: Holder, { authority, validity 
   }
 
   const { publicKey } = await orFail(`Error reading ${keyPath}`, certificates.readKey(await read(context, keyPath)));
-  const cert = await orFail("Error using the CA", signAgentKey(certificates, authority, publicKey, { ...holder, ...validity }));
+  const cert = await orFail("Error using the CA", signAgentKey(certificates, authority, publicKey, { ...machine, ...validity }));
   await save(context, `${stem}.pem`, cert, publicMode);
 }
 
