@@ -68,6 +68,33 @@ describe("liveConfig", () => {
     assert.match((await errors.next()).message, /^Invalid configuration at app\.ratio: Too big[^;]*$/);
   });
 
+  it("liveConfig loses nothing of the text if the schema coerces, and still gives JSON to the other keys", async () => {
+    await using agent = await createAgent();
+    const text = z.coerce.string();
+    const cases = {
+      version: ["1.10\n", text, "1.10"],
+      id: ["12345678901234567890", text, "12345678901234567890"],
+      list: ["[1, 2]", text, "[1, 2]"],
+      parts: ["1.10", text.transform((version) => version.split(".")), ["1", "10"]],
+      big: ["12345678901234567891", z.coerce.bigint(), 12345678901234567891n],
+      plain: ["1.10", z.string(), "1.10"],
+      withFallback: ["0.50", z.number().catch(1), 0.5],
+      percent: ["0.50", z.number().transform((share) => `${share * 100}%`), "50%"],
+      isOn: ["0", z.coerce.boolean(), false],
+    } as const;
+    const entries = Object.entries(cases);
+    for (const [name, [stored]] of entries) await agent.consul.kv.put(`app/${name}`, stored);
+
+    const shape = Object.fromEntries(entries.map(([name, [, schema]]) => [name, schema]));
+    using config = await agent.consul.liveConfig("app/", z.object(shape));
+    assert.deepEqual(config.value, Object.fromEntries(entries.map(([name, [, , expected]]) => [name, expected])));
+
+    for (const [name, [, schema, expected]] of entries) {
+      using single = await agent.consul.liveConfig<unknown>(`app/${name}`, schema);
+      assert.deepEqual(single.value, expected, name);
+    }
+  });
+
   it("liveConfig turns a prefix into nested objects of JSON and text, and rejects a key that is also a folder", async () => {
     await using agent = await createAgent();
     const stored = { "": "", "db/": "", "db/port": "80", "db/host": "a.example", version: '"1.0"', "__proto__/on": "true" };

@@ -13,24 +13,60 @@ const finalSlash = /\/$/;
 
 /**
  * A stored `1.10` or `true` can be JSON or text, and only the schema knows which. So it first gets
- * JSON, and then the text of each key whose JSON it has rejected.
+ * JSON, and then the text of each key whose JSON it has rejected, or has converted with a loss.
  */
 export async function parseStored<Config>(schema: StandardSchema<Config>, key: string, stored: Stored): Promise<Config> {
   const name = key.replace(finalSlash, "");
   const keyOf = (issue: SchemaIssue): string => [name, ...keysOf(issue)].join("/");
 
-  const first = await schema["~standard"].validate(inputOf(key, stored, jsonOrText));
-  if (!first.issues) return first.value;
+  function validate(textKeys: ReadonlySet<string>) {
+    const decode: Decoder = (entry) => (textKeys.has(entry.key) ? textOf(entry) : jsonOrText(entry));
+    return schema["~standard"].validate(inputOf(key, stored, decode));
+  }
+
+  async function repairLosses(value: Config, textKeys: ReadonlySet<string>): Promise<Config> {
+    const jsonEntries = [stored ?? []].flat().filter((entry) => !textKeys.has(entry.key));
+    const lossy = jsonEntries.filter((entry) => isLossy(entry, valueAt(value, entry.key.slice(name.length))));
+    if (lossy.length === 0) return value;
+
+    const lossyKeys = new Set(lossy.map((entry) => entry.key));
+    const asText = await validate(textKeys.union(lossyKeys));
+    if (!asText.issues) return asText.value;
+
+    // The schema of these keys does want JSON, and transforms it.
+    const rejected = new Set(asText.issues.map(keyOf));
+    const mixed = await validate(textKeys.union(lossyKeys.difference(rejected)));
+    return mixed.issues ? value : mixed.value;
+  }
+
+  const first = await validate(new Set());
+  if (!first.issues) return repairLosses(first.value, new Set());
 
   const rejected = new Set(first.issues.map(keyOf));
-  const decode: Decoder = (entry) => (rejected.has(entry.key) ? textOf(entry) : jsonOrText(entry));
-  const second = await schema["~standard"].validate(inputOf(key, stored, decode));
-  if (!second.issues) return second.value;
+  const second = await validate(rejected);
+  if (!second.issues) return repairLosses(second.value, rejected);
 
   // For a number that is out of range, the second run would only say that text is no number.
   const stillRejected = new Set(second.issues.map(keyOf));
   const causes = first.issues.filter((issue) => stillRejected.has(keyOf(issue)));
   throw errorOfIssues(causes.length > 0 ? causes : second.issues, name);
+}
+
+/**
+ * A schema that coerces turns the JSON `1.10` into "1.1", and `{}` into "[object Object]". Offering
+ * text first would not do: a number schema with a fallback accepts it, and returns the fallback.
+ */
+function isLossy(entry: Entry, output: unknown): boolean {
+  const json = jsonOrText(entry);
+  if (typeof json === "number") return typeof output !== "number" && String(json) !== textOf(entry);
+  return typeof json === "object" && typeof output === "string";
+}
+
+/** `path` is "", or has a slash before each name. */
+function valueAt(root: unknown, path: string): unknown {
+  let value = root;
+  for (const name of path.split("/").slice(1)) value = Object(value)[name];
+  return value;
 }
 
 function textOf({ text }: Entry): string {
