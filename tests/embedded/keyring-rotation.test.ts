@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { aclConfig, hcl, tokenWith } from "../support/acl.ts";
-import { type AgentHandle, createCluster } from "../support/embedded.ts";
+import { type AgentHandle, createAgent, createCluster } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { typeHere } from "../support/type-here.ts";
 import { waitFor } from "../support/wait-limit.ts";
@@ -28,6 +28,10 @@ async function keysAt({ consul }: AgentHandle): Promise<Pool> {
 
 function onlyKey(key: string, members: number): Pool {
   return { Keys: { [key]: members }, PrimaryKeys: { [key]: members } };
+}
+
+function addressesOf({ cluster }: AgentHandle, pool: "lan" | "wan"): string[] {
+  return cluster.members(pool).map(({ address, port }) => `${address}:${port}`);
 }
 
 /** Passes requests on to the agent, but reports the first one with this method as failed. */
@@ -67,6 +71,32 @@ describe("consul keyring -rotate", () => {
 
     await cluster.clients[0]!.restart();
     assert.equal(await cluster.clients[0]!.consul.kv.put("after", "restart"), true);
+  });
+
+  it("consul keyring -rotate reaches the WAN pool and the LAN pools of two datacenters, also after failed runs", async () => {
+    await using first = await createAgent({ config });
+    const remote = { ...config, datacenter: "dc2" };
+    await using second = await createAgent({ config: { ...remote, retry_join_wan: addressesOf(first, "wan") } });
+    await using client = await createAgent({
+      config: { ...remote, node_name: "client", server: false, retry_join: addressesOf(second, "lan") },
+    });
+    await waitFor(
+      async () => [addressesOf(first, "wan"), addressesOf(second, "wan"), addressesOf(second, "lan")],
+      (pools) => pools.every((members) => members.length === 2),
+    );
+
+    for (const method of ["POST", "PUT", "DELETE"]) {
+      await using proxy = await proxyFailingAt(first, method);
+      assert.match((await rotate(proxy.address)).stderr, /Run the command again/, method);
+    }
+    const { code, stdout, stderr } = await rotate(second.url);
+    assert.equal(code, 0, stderr);
+
+    const key = stdout.trim();
+    const pools = await first.consul.request<(Pool & { WAN: boolean; Datacenter: string })[]>("/v1/operator/keyring");
+    const byName = pools.map(({ WAN, Datacenter, Keys, PrimaryKeys }) => [WAN ? "wan" : Datacenter, { Keys, PrimaryKeys }]);
+    assert.deepEqual(Object.fromEntries(byName), { wan: onlyKey(key, 2), dc1: onlyKey(key, 1), dc2: onlyKey(key, 2) });
+    assert.equal(await client.consul.kv.put("a", "1", { datacenter: "dc1" }), true);
   });
 
   it("consul keyring -rotate changes nothing while a member is down, unless -force is given", async () => {

@@ -181,9 +181,9 @@ export interface Client extends BasicClient {
   /**
    * Returns a value that follows a key, and that keeps its last valid state. It waits for an agent.
    *
-   * The schema gets the key's value as JSON, or as text if it is not JSON or the schema rejects
-   * that, or `undefined` if the key is missing. If `key` ends with "/", the schema gets an object
-   * with the keys below it. If the first value is invalid, `onError` is called, and the schema's
+   * The schema gets the key's value as JSON, or as text if it is not JSON or the schema wants text,
+   * or `undefined` if the key is missing. If `key` ends with "/", the schema gets an object with
+   * the keys below it. If the first value is invalid, `onError` is called, and the schema's
    * defaults apply.
    *
    * @throws {ConsulError} `"bad-request"` if the schema accepts neither the first value nor a
