@@ -1,7 +1,7 @@
 /** The Tab key: programs, commands and flags of `consul`, agents, keys, names, paths and files. */
 
-import { commonPrefix } from "../../core/base/text/common-prefix.ts";
 import { text } from "../../core/base/bytes.ts";
+import { commonPrefix } from "../../core/base/text/common-prefix.ts";
 import { completions } from "../../plugins/cli/completion.ts";
 import { agentPrograms } from "./agents.ts";
 import { Pipe } from "./pipe.ts";

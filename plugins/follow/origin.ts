@@ -1,5 +1,13 @@
 /** Reads /v1/changes of the followed cluster, as blocking queries. */
-import { AgentError, type Cancel, commonPrefix, type HttpClient, type Millis, oneLine, text } from "../../core/interfaces/plugin/mod.ts";
+import {
+  AgentError,
+  type Cancel,
+  commonPrefix,
+  type HttpClient,
+  type Millis,
+  oneLine,
+  text,
+} from "../../core/interfaces/plugin/mod.ts";
 import type { ReplicationStream, WireChange } from "./rows.ts";
 import type { FollowSettings } from "./settings.ts";
 

@@ -29,4 +29,3 @@ async function withoutWritableTrees(api: Api, permissions: readonly Permission[]
   const isInDeniedTree = (key: string): boolean => denied.some(({ name = "" }) => key.startsWith(name));
   return permissions.filter(({ resource, name = "" }) => resource !== "key" || isInDeniedTree(name));
 }
-

@@ -148,7 +148,11 @@ async function findMachineDirectories(context: CliContext, dir: string): Promise
   return machines;
 }
 
-async function readMachineDirectory(context: CliContext, folder: string, role: MachineDirectory["role"]): Promise<MachineDirectory> {
+async function readMachineDirectory(
+  context: CliContext,
+  folder: string,
+  role: MachineDirectory["role"],
+): Promise<MachineDirectory> {
   const path = `${folder}/${role}.pem`;
   const describing = requireCertificatesPort(context).describe(await read(context, path));
   const { dnsNames, ipAddresses } = await orFail(`Error reading ${path}`, describing);
