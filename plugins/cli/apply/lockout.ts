@@ -30,8 +30,12 @@ interface Token {
   readonly defaultPolicy: "allow" | "deny";
 }
 
-/** `changes` are in their order, because no step on the way may lose a `needed` permission. */
-export async function refuseLockout(dependencies: Dependencies, changes: readonly Change[], needed: readonly Permission[]) {
+/** `changes` are in their order, because no step on the way may lose a needed permission. */
+export async function refuseLockout(
+  dependencies: Dependencies,
+  changes: readonly Change[],
+  listNeeded: () => readonly Permission[],
+) {
   const risky = changes.filter(({ kind, action }) => kind.permission("", "write")?.resource === "acl" && action !== "create");
   if (risky.length === 0) return;
 
@@ -39,7 +43,7 @@ export async function refuseLockout(dependencies: Dependencies, changes: readonl
   const login = risky.find((change) => mayBreakLogin(token, change));
   if (login !== undefined) throw lockoutError(login, "the next login might not get the permissions of this token");
 
-  await refuseLostPermissions(dependencies, token, { changes, needed });
+  await refuseLostPermissions(dependencies, token, { changes, needed: listNeeded() });
 }
 
 async function readOwnToken(api: Api): Promise<Token> {

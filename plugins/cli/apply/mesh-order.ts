@@ -3,7 +3,7 @@
  * removing a subset that a splitter still uses. Which order works depends on the changes.
  */
 
-import { Catalog } from "../../../core/state/catalog/catalog.ts";
+import type { Catalog } from "../../../core/state/catalog/catalog.ts";
 import type { ConnectCommand } from "../../../core/state/catalog/model/connect-records.ts";
 import { entryKinds } from "../../../core/state/connect/entry-schema.ts";
 import type { Intention } from "../../../core/state/connect/intentions.ts";
@@ -26,7 +26,11 @@ export async function orderMeshChanges(api: Api, changes: readonly Change[]): Pr
 
   // Without the entries that ACLs hide, a simulation would refuse valid changes.
   const { resources, isFiltered } = await readEntries(api, { withIdIntentions: true });
-  return isFiltered ? usual : simulate(resources, usual);
+  if (isFiltered) return usual;
+
+  // Loading the catalog takes longer than applying a few keys.
+  const { Catalog } = await import("../../../core/state/catalog/catalog.ts");
+  return simulate(new Catalog(), resources, usual);
 }
 
 /** Writes come first, from the defaults to the gateways, and then deletions in reverse. */
@@ -35,9 +39,8 @@ function rankOf({ before, after }: Change): number {
   return after === undefined ? 2 * entryKinds.length - position : position;
 }
 
-/** Tries the changes on a catalog in memory, and puts off each one that it refuses. */
-function simulate(stored: readonly Resource[], changes: readonly Change[]): readonly Change[] {
-  const catalog = new Catalog();
+/** Tries the changes on an empty catalog in memory, and puts off each one that it refuses. */
+function simulate(catalog: Catalog, stored: readonly Resource[], changes: readonly Change[]): readonly Change[] {
   const run = (command: ConnectCommand) => catalog.apply(catalog.lastIndex + 1, { ...command, format: dataFormat });
   for (const resource of stored) run({ kind: "configEntryPut", entry: entryOf(resource), isCopy: true });
 

@@ -102,9 +102,12 @@ function replacement({ key, index }: Part, owned: Owned): KvOperation {
 
 /** Room for a UUID and its punctuation, which may be filled in later. */
 const apiIdBytes = 40;
+const nonAscii = /\P{ASCII}/u;
 
 function sizeOf(id: string): number {
-  return utf8(JSON.stringify(id)).length + apiIdBytes;
+  // Encoding is slow, and most IDs have one byte for each character.
+  const json = JSON.stringify(id);
+  return (nonAscii.test(json) ? utf8(json).length : json.length) + apiIdBytes;
 }
 
 async function readParts(api: Api, prefix: string): Promise<{ readonly parts: readonly Part[]; readonly isFiltered: boolean }> {

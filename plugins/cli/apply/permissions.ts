@@ -9,8 +9,9 @@ import { throwIfAny } from "./report.ts";
 
 /** Rejects with the permissions that the token lacks. */
 export async function requirePermissions(api: Api, permissions: readonly Permission[]): Promise<void> {
-  const distinct = new Map(permissions.map((permission) => [describePermission(permission), permission]));
-  const denied = await findDenied(api, await withoutWritableTrees(api, [...distinct.values()]));
+  const uncertain = await withoutWritableTrees(api, permissions);
+  const distinct = new Map(uncertain.map((permission) => [describePermission(permission), permission]));
+  const denied = await findDenied(api, [...distinct.values()]);
   throwIfAny(denied.map((permission) => `The token lacks the permission ${describePermission(permission)}`));
 }
 

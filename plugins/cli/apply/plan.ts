@@ -60,8 +60,8 @@ export async function makePlan(api: Api, directory: Directory, options: PlanOpti
   await checkChanges(api, { directory, cluster, plan }, options);
 
   const changes = await orderMeshChanges(api, inDependencyOrder(plan.changes));
-  const needed = permissionsFor([...directory.resources.keys(), ...plan.releases, recordIdOf(directory)], "write");
-  await refuseLockout({ api, crypto: options.crypto }, changes, needed);
+  const listNeeded = () => permissionsFor([...directory.resources.keys(), ...plan.releases, recordIdOf(directory)], "write");
+  await refuseLockout({ api, crypto: options.crypto }, changes, listNeeded);
   return { ...plan, changes };
 }
 
@@ -93,7 +93,9 @@ function claimsFor({ resources }: Directory, { owned, stored }: Cluster): Owned 
 async function checkPermissions(api: Api, { directory, cluster, plan }: Draft, { isDryRun }: PlanOptions): Promise<void> {
   const recordId = recordIdOf(directory);
   const changes = isDryRun ? [] : plan.changes;
-  const written = new Set(changes.flatMap((change) => bothNamesOf(change).map((name) => idOf(change.kind, name))));
+  const written = new Set<string>();
+  for (const change of changes) for (const name of bothNamesOf(change)) written.add(idOf(change.kind, name));
+
   const getsApiIds = changes.some(({ action, kind }) => action === "create" && kind.isRenamable);
   const editsRecord = getsApiIds || plan.claims.size + plan.releases.size > 0;
   if (!isDryRun && editsRecord) written.add(recordId);

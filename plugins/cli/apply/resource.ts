@@ -104,8 +104,9 @@ export function idOf({ noun }: Pick<Kind, "noun">, name: string): string {
 /** The names of those IDs that are of this kind. */
 export function namesOf(kind: Kind, ids: Iterable<string>): ReadonlySet<string> {
   const prefix = idOf(kind, "");
-  const own = Iterator.from(ids).filter((id) => id.startsWith(prefix));
-  return new Set(own.map((id) => id.slice(prefix.length)));
+  const names = new Set<string>();
+  for (const id of ids) if (id.startsWith(prefix)) names.add(id.slice(prefix.length));
+  return names;
 }
 
 /** The name of a change, and the one that the cluster has for its resource, if they differ. */
