@@ -11,7 +11,7 @@
 import { messageOf } from "../../core/base/errors/errors.ts";
 import type { QueryParameters } from "../../core/formats/go/url.ts";
 import { memberStatus } from "../ui/extension.ts";
-import { type Api, parseJsonBody } from "./api/api.ts";
+import { type Api, isFilteredByAcls, parseJsonBody } from "./api/api.ts";
 import { type Fields, fieldsOf, fieldText, recordListOf } from "./api/fields.ts";
 import { changeKey, type KeyChange, listPools } from "./api/keyring.ts";
 import { CommandError, orFail, printError } from "./command.ts";
@@ -98,7 +98,7 @@ async function findAbsentMembers(api: Api, pools: readonly Fields[]): Promise<re
 
 async function readAll(api: Api, path: string, query: QueryParameters): Promise<readonly Fields[]> {
   const response = await api.request({ method: "GET", path, query });
-  if (response.headers["x-consul-results-filtered-by-acls"] === "true")
+  if (isFilteredByAcls(response.headers))
     throw new CommandError("The token cannot see whether all members are running. Give it node:read for all nodes.");
   return recordListOf(parseJsonBody(response));
 }

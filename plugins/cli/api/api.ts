@@ -227,6 +227,11 @@ function remedyFor(reason: string, tls: ClientSettings["tls"]): string {
     : "\nIf the agent has verify_incoming, the client's certificate must be valid, and come from the agent's CA.";
 }
 
+/** True if the response lacks rows that the token may not read. */
+export function isFilteredByAcls(headers: HttpClientResponse["headers"]): boolean {
+  return headers["x-consul-results-filtered-by-acls"] === "true";
+}
+
 export function parseJsonBody(response: Pick<HttpClientResponse, "body">): ExactJson {
   const body = strictText(response.body);
   if (body === undefined) throw new ApiError("The response is not valid UTF-8: is this the address of a Consul agent?");

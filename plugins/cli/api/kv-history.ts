@@ -3,7 +3,7 @@
 import { isObject } from "../../../core/base/objects/json.ts";
 import type { ExactJson } from "../../../core/base/types/json.ts";
 import { CommandError, orFail } from "../command.ts";
-import { type Api, ApiError, parseJsonBody } from "./api.ts";
+import { type Api, ApiError, isFilteredByAcls, parseJsonBody } from "./api.ts";
 import { type Fields, fieldsOf, fieldText, recordListOf } from "./fields.ts";
 import { type KvPair, pairOf } from "./kv.ts";
 
@@ -59,7 +59,7 @@ export async function readTreeHistory(api: Api, prefix: string): Promise<TreeHis
     lastGap: excluded.includes(prefix) ? undefined : ended.sort((one, other) => Number(one.index - other.index)).at(-1),
     excluded,
     hasAcls: response.headers["x-consul-default-acl-policy"] !== undefined,
-    isFiltered: response.headers["x-consul-results-filtered-by-acls"] === "true",
+    isFiltered: isFilteredByAcls(response.headers),
   };
 }
 

@@ -4,7 +4,7 @@ import { type Bytes, fromBase64, text } from "../../../core/base/bytes.ts";
 import type { ExactJson } from "../../../core/base/types/json.ts";
 import type { QueryParameters } from "../../../core/formats/go/url.ts";
 import type { HttpClientResponse } from "../../../core/ports/http.ts";
-import { type Api, ApiError, parseJsonBody, unexpectedResponseError } from "./api.ts";
+import { type Api, ApiError, isFilteredByAcls, parseJsonBody, unexpectedResponseError } from "./api.ts";
 import { type Fields, fieldsOf, recordListOf } from "./fields.ts";
 import { JsonObjectSplitter } from "./json-objects.ts";
 
@@ -38,7 +38,7 @@ export async function receivePairs(
   const splitter = new JsonObjectSplitter((body) => take(pairOf(fieldsOf(parseJsonBody({ body })))));
   const receive = async (piece: Bytes): Promise<void> => splitter.push(piece);
   const response = await api.send({ method: "GET", path: `/v1/kv/${prefix}`, query: { recurse: "" }, receive });
-  const isFiltered = response.headers["x-consul-results-filtered-by-acls"] === "true";
+  const isFiltered = isFilteredByAcls(response.headers);
   if (response.status === 404) return { isFiltered: isFiltered || (await isDeniedBelow(api, prefix)) };
   if (response.status !== 200) throw unexpectedResponseError(response);
   if (!splitter.hasEnded) throw new ApiError("The response is not a complete JSON list: is this the address of a Consul agent?");

@@ -1,6 +1,6 @@
 /** `consul rendezvous invite`: makes, lists and revokes the join codes of a rendezvous server. */
 
-import { fromBase64, text } from "../../../core/base/bytes.ts";
+import { text } from "../../../core/base/bytes.ts";
 import type { JoinCodeLimits, ListedJoinCode } from "../../../core/state/catalog/model/join-code-records.ts";
 import { detectAdvertiseAddress } from "../../../core/state/config/addresses/addresses.ts";
 import { parseRendezvousUrl } from "../../../core/state/config/atlas-names.ts";
@@ -11,6 +11,7 @@ import { textFlag } from "../flags.ts";
 import { inviteFlags, type JoinCodeIssuer, runInvite } from "../join-codes.ts";
 import { adminFlags, sendAdminRequest } from "../rendezvous/admin.ts";
 import { adminFile, dataDirectoryOf } from "../rendezvous/rendezvous.ts";
+import { isGossipKey } from "./keygen.ts";
 
 const flags = {
   datacenter: { kind: "string", initial: "dc1", help: "The datacenter that the agents join." },
@@ -22,7 +23,6 @@ const flags = {
   ...inviteFlags,
   ...adminFlags,
 } as const;
-const aesKeyBytes = [16, 24, 32];
 const path = "/v1/admin/invites";
 
 export const command = defineCommand({
@@ -55,8 +55,7 @@ async function create(call: Call<typeof flags>, limits: JoinCodeLimits): ReturnT
   const gossipKey = call.flags.encrypt;
   if (!/^[\w-]{1,64}$/.test(datacenter))
     throw new CommandError("-datacenter takes up to 64 letters, digits, dashes and underscores.");
-  const key = fromBase64(gossipKey);
-  if (call.given.has("encrypt") && !("bytes" in key && aesKeyBytes.includes(key.bytes.length)))
+  if (call.given.has("encrypt") && !isGossipKey(gossipKey))
     throw new CommandError('-encrypt must be a gossip key, as "consul keygen" makes it.');
   const url = parseRendezvousUrl(call.flags.url || call.flags.endpoint || (await urlOfHost(call)));
   if (url === undefined || url.length > urlCharactersMax)

@@ -5,12 +5,11 @@
  * reload or restart at a moment when its certificate and its key do not match.
  */
 
-import { fileText, fromBase64 } from "../../../core/base/bytes.ts";
+import { fileText } from "../../../core/base/bytes.ts";
 import type { Millis } from "../../../core/base/types/ids.ts";
 import { procedures } from "../../../core/base/warnings/procedures.ts";
 import { readCertificates, readPrivateKey } from "../../../core/formats/codec/pem.ts";
 import type { CertificateWithKey, Validity } from "../../../core/ports/certificates.ts";
-import { Keyring } from "../../../core/protocols/swim/keyring.ts";
 import {
   type AgentCertificateFields,
   certificateFlags,
@@ -24,6 +23,7 @@ import { type Call, CommandError, defineCommand, orFail, printError, printLine }
 import type { CliContext } from "../context.ts";
 import { textFlag } from "../flags.ts";
 import { replaceFile } from "../output-path.ts";
+import { isGossipKey } from "./keygen.ts";
 import { hclOf, parseServers, type Server } from "./tls-init.ts";
 
 const flags = {
@@ -106,8 +106,7 @@ async function run(call: Call<typeof flags>): Promise<number> {
 
 /** The key in the other directories may have been rotated, and the cluster may be out of reach. */
 function requireGossipKey(encoded: string): void {
-  const decoded = fromBase64(encoded);
-  if ("bytes" in decoded && Keyring.isKey(decoded.bytes)) return;
+  if (isGossipKey(encoded)) return;
 
   const problem = encoded === "" ? "A new server needs the current gossip key" : "-encrypt is not a gossip key";
   throw new CommandError(`${problem}. Run "consul keyring -list-primary" on a server, and give that key with -encrypt=KEY.`);

@@ -14,7 +14,7 @@ import type { Cancel } from "../../../core/base/types/cancel.ts";
 import type { Millis } from "../../../core/base/types/ids.ts";
 import { pause } from "../../../core/ports/clock.ts";
 import { abortWith, CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
-import { type Api, ApiError, type ApiRequest } from "../api/api.ts";
+import { type Api, ApiError, type ApiRequest, isFilteredByAcls } from "../api/api.ts";
 import { printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import type { DebugFile } from "./output.ts";
@@ -96,8 +96,7 @@ async function fetchFile(capture: CaptureOptions, { target, name, jsonSuffix, ..
   };
   try {
     const { headers } = await api.request({ method: "GET", ...where, cancel, receive });
-    if (headers["x-consul-results-filtered-by-acls"] === "true")
-      capture.warn(`${name} is incomplete: the token may not read all of it`);
+    if (isFilteredByAcls(headers)) capture.warn(`${name} is incomplete: the token may not read all of it`);
     const suffix = headers["content-type"] === "application/json" ? jsonSuffix : undefined;
     return [{ name: suffix === undefined ? name : name.replace(".prof", suffix), content: concat(pieces) }];
   } catch (error) {

@@ -13,7 +13,7 @@ import { CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
 import { withTimeout } from "../../../core/scheduling/time/with-timeout.ts";
 import { isUnknownTokenError, uncheckedTokenPrefix } from "../../../core/state/acl/denial.ts";
 import type { AgentWarning } from "../../ui/extension.ts";
-import { type Api, unexpectedResponseError } from "../api/api.ts";
+import { type Api, isFilteredByAcls, unexpectedResponseError } from "../api/api.ts";
 import type { ClientSettings } from "../client-settings.ts";
 import type { CliContext } from "../context.ts";
 import { formatNames, type Report, sanitizeLongText, sanitizeText } from "./report.ts";
@@ -199,7 +199,7 @@ export class AgentReader {
   async #read(path: string, query: QueryParameters): Promise<unknown> {
     try {
       const { status, headers, body } = await this.#sendOnce(path, query);
-      if (headers["x-consul-results-filtered-by-acls"] === "true") this.filtered.add(path);
+      if (isFilteredByAcls(headers)) this.filtered.add(path);
       // Autopilot answers with 429 and the usual body if a server is not healthy.
       const isUnhealthy = status === 429 && path.endsWith("/autopilot/health") && text(body).startsWith("{");
       if (status === 200 || isUnhealthy) {

@@ -9,7 +9,7 @@ import { parseHcl } from "../../../../core/formats/hcl/hcl.ts";
 import { type Shape, type StructShape, struct } from "../../../../core/formats/schema/schema.ts";
 import { hiddenSecret } from "../../../../core/state/acl/secrets.ts";
 import { decodeStruct } from "../../../../core/state/connect/entry-decode.ts";
-import { type Api, parseJsonBody } from "../../api/api.ts";
+import { type Api, isFilteredByAcls, parseJsonBody } from "../../api/api.ts";
 import { fieldText } from "../../api/fields.ts";
 import { PathAllocator } from "../file-names.ts";
 import { formatFields } from "../report.ts";
@@ -140,7 +140,7 @@ export async function listRecords(api: Api, path: string): Promise<{ records: re
   const { body, headers } = await api.request({ method: "GET", path });
   const json = parseJson(textOf(body));
   const records = [json ?? []].flat().filter(isObject) as readonly JsonObject[];
-  return { records, isFiltered: headers["x-consul-results-filtered-by-acls"] === "true" };
+  return { records, isFiltered: isFilteredByAcls(headers) };
 }
 
 export function jsonBody(fields: JsonObject): Bytes {
