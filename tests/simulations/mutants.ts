@@ -630,7 +630,7 @@ export const timeoutMutations: readonly Mutation[] = [
     "timers fire before the sockets are read",
     pauseAwareClock,
     "else this.#deferred.add(waiter);",
-    "else { this.#readUntil = this.monotonic(); waiter.fire(); }",
+    "else { this.#readUntil = this.monotonic(); this.#fire(waiter); }",
   ),
   one("each stall extends a suspicion", "core/protocols/swim/stall.ts", "postponementsMax = 3", "postponementsMax = Infinity"),
   one(

@@ -13,16 +13,12 @@
  * its deadline. A pause can delay each sample once.
  */
 
+import { Heap, type HeapItem } from "../../base/structures/heap.ts";
 import type { EpochMillis, Millis } from "../../base/types/ids.ts";
 import { type Clock, runInMicrotask, runSoon, type Timer } from "../../ports/clock.ts";
 
 /** While a deadline is near, the clock samples the time this often. */
 const idleInterval: Millis = 250;
-/**
- * Sampling begins this long before a deadline, so that an idle agent can sleep. What has arrived
- * during an earlier pause is read by then.
- */
-const samplingLead: Millis = 2000;
 /** After a pause, it samples more often, so that several samples fit between two pauses. */
 const readingInterval: Millis = 20;
 /** A sample that is this late shows a pause, and not just a busy moment. */
@@ -34,16 +30,27 @@ const readingTime: Millis = 500;
  * reads its sockets between two samples, and a request on a new connection needs several rounds.
  */
 const readingSamples = 3;
+/**
+ * Sampling begins this long before a deadline, so that an idle agent can sleep. An earlier pause
+ * leaves the full {@link readingTime} before that deadline.
+ */
+const samplingLead: Millis = readingTime + idleInterval;
+/** A deadline within this time is near: the next sample would come too late to begin sampling. */
+const nearMax: Millis = samplingLead + idleInterval;
 
-interface Waiter {
+interface Waiter extends HeapItem {
   readonly due: Millis;
   readonly fire: () => void;
+  /** Set once the deadline is near. */
+  timer: Timer | undefined;
 }
 
 export class PauseAwareClock implements Clock {
   readonly #clock: Clock;
-  /** The timers that have neither fired nor been cancelled. */
-  readonly #waiting = new Set<Waiter>();
+  /** Most timeouts are cancelled long before they are due, and never need a timer of their own. */
+  readonly #distant = new Heap<Waiter>((left, right) => left.due < right.due);
+  /** The other timers that have neither fired nor been cancelled. */
+  readonly #near = new Set<Waiter>();
   /** The timers whose deadlines have passed, but are later than {@link readUntil}. */
   readonly #deferred = new Set<Waiter>();
   #sampler: Timer | undefined;
@@ -78,39 +85,45 @@ export class PauseAwareClock implements Clock {
   }
 
   after(delay: Millis, fire: () => void): Timer {
-    const end = (): void => {
-      if (!this.#waiting.delete(waiter)) return;
-      this.#deferred.delete(waiter);
-      // The owner may replace its only timer, and the pause must not be forgotten then.
-      if (this.#waiting.size === 0) runInMicrotask(() => this.#stopIfIdle());
-    };
     const now = this.#clock.monotonic();
-    const waiter: Waiter = {
-      due: now + delay,
-      fire: () => {
-        end();
-        fire();
-      },
-    };
-    this.#waiting.add(waiter);
-
     const interval = Math.max(delay - samplingLead, idleInterval);
     if (now + interval < this.#sampleAt) this.#sampleAfter(interval);
 
-    const timer = this.#clock.after(delay, () => {
-      if (this.readUntil() >= Math.min(waiter.due, this.#resumedAt)) waiter.fire();
-      else this.#deferred.add(waiter);
-    });
-    return {
-      cancel: () => {
-        timer.cancel();
-        end();
-      },
-    };
+    const waiter: Waiter = { due: now + delay, fire, timer: undefined, heapAt: -1 };
+    if (delay > nearMax) this.#distant.push(waiter);
+    else this.#arm(waiter, delay);
+    return { cancel: () => this.#remove(waiter) };
   }
 
   soon(fire: () => void): void {
     runSoon(this.#clock, fire);
+  }
+
+  #arm(waiter: Waiter, delay: Millis): void {
+    this.#near.add(waiter);
+    waiter.timer = this.#clock.after(delay, () => {
+      if (this.readUntil() >= Math.min(waiter.due, this.#resumedAt)) this.#fire(waiter);
+      else this.#deferred.add(waiter);
+    });
+  }
+
+  #fire(waiter: Waiter): void {
+    this.#remove(waiter);
+    waiter.fire();
+  }
+
+  #remove(waiter: Waiter): void {
+    this.#distant.remove(waiter);
+    if (this.#near.delete(waiter)) {
+      waiter.timer?.cancel();
+      this.#deferred.delete(waiter);
+    }
+    // The owner may replace its only timer, and the pause must not be forgotten then.
+    if (this.#isIdle) runInMicrotask(() => this.#stopIfIdle());
+  }
+
+  get #isIdle(): boolean {
+    return this.#near.size === 0 && this.#distant.size === 0;
   }
 
   #sampleAfter(interval: Millis): void {
@@ -122,26 +135,31 @@ export class PauseAwareClock implements Clock {
   #sample(): void {
     const isReading = this.readUntil() < this.#resumedAt;
     const now = this.#clock.monotonic();
+    this.#armNearWaiters(now);
     this.#sampleAfter(isReading ? readingInterval : this.#intervalToNextSample(now));
     if (isReading) this.#unread.push(now);
     else this.#unread = [];
     while (this.#unread.length > readingSamples && (this.#unread[0] as Millis) + readingTime <= now)
       this.#readUntil = Math.max(this.#readUntil, this.#unread.shift() as Millis);
-    for (const waiter of this.#deferred) if (waiter.due <= this.readUntil()) waiter.fire();
+    for (const waiter of this.#deferred) if (waiter.due <= this.readUntil()) this.#fire(waiter);
+  }
+
+  #armNearWaiters(now: Millis): void {
+    for (let first = this.#distant.peek(); first !== undefined && first.due - now <= nearMax; first = this.#distant.peek()) {
+      this.#distant.remove(first);
+      this.#arm(first, first.due - now);
+    }
   }
 
   #intervalToNextSample(now: Millis): Millis {
-    let interval = Number.POSITIVE_INFINITY;
-    for (const { due } of this.#waiting) {
-      interval = Math.min(interval, due - samplingLead - now);
-      if (interval <= idleInterval) return idleInterval;
-    }
-    return interval;
+    if (this.#near.size > 0) return idleInterval;
+    const due = this.#distant.peek()?.due ?? Number.POSITIVE_INFINITY;
+    return due - samplingLead - now;
   }
 
   /** Without a timer there is no deadline that a pause could pass, and the process may exit. */
   #stopIfIdle(): void {
-    if (this.#waiting.size > 0) return;
+    if (!this.#isIdle) return;
     this.#sampler?.cancel();
     this.#sampler = undefined;
     this.#sampleAt = Number.POSITIVE_INFINITY;

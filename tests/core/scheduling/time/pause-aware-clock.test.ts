@@ -110,6 +110,25 @@ describe("the pause-aware clock", () => {
     assert.equal(timersSet, 0);
   });
 
+  it("PauseAwareClock sets no timer for a timeout that is cancelled long before it is due", () => {
+    const { real, after } = start();
+    after(30_000);
+    const { pending } = real;
+    const timeout = after(60_000);
+    assert.equal(real.pending, pending);
+    timeout.cancel();
+  });
+
+  it("PauseAwareClock leaves 500 ms for reading after a pause, however long before the deadline it ends", async () => {
+    for (let resumedAt = 3000; resumedAt <= 5000; resumedAt += 50) {
+      const { real, fired, after } = start();
+      after(5000);
+      real.skip(resumedAt);
+      await real.advance(3000);
+      assert.ok((fired[0]?.[1] as number) >= Math.max(5000, resumedAt + 500), `after ${resumedAt}: ${fired}`);
+    }
+  });
+
   it("PauseAwareClock detects a pause before a near deadline that is set after a far one", async () => {
     const { real, fired, after } = start();
     after(300_000);
