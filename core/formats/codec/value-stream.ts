@@ -38,6 +38,10 @@ const decodedValueBytes = 80;
 const decodedContainerBytes = 512;
 /** Decoding this many bytes takes less than a millisecond. */
 const decodedAtOnceBytesMax = 1024 * 1024;
+/** Chunks that are shorter on average are joined at once, because each has an overhead. */
+const gatheredChunkBytesMin = 1024;
+/** The room behind a long string, for the fields that follow it. */
+const spareBytes = 1024;
 
 /**
  * Buffers what a source returns and cuts it into values. A length stated by the peer is checked
@@ -52,6 +56,9 @@ export class ValueReader {
   /** Unread bytes are #buffer[#start, #end). Bytes before #end are never written again. */
   #start = 0;
   #end = 0;
+  /** The chunks that follow #end. They are joined once, when a long value has arrived. */
+  #gathered: Bytes[] = [];
+  #gatheredBytes = 0;
   #taken = 0;
   /** The length of the next value, if it has been measured. */
   #measured: number | undefined;
@@ -77,7 +84,7 @@ export class ValueReader {
 
   /** The memory of the buffer, which may be much more than `arrived`. */
   get capacity(): number {
-    return this.#buffer.buffer.byteLength;
+    return this.#buffer.buffer.byteLength + this.#gatheredBytes;
   }
 
   /** Waits until `length` bytes have arrived. False if the source ends before. */
@@ -132,7 +139,7 @@ export class ValueReader {
     for (;;) {
       const isWhole = scan.advance(this.#buffer.subarray(this.#start, this.#end), bytesMax);
       if (scan.lengthMin > bytesMax) return Number.POSITIVE_INFINITY;
-      const memory = bufferCopies * Math.min(scan.at, this.#end - this.#start);
+      const memory = bufferCopies * Math.min(scan.at, this.arrived + this.#gatheredBytes);
       charge?.(memory - charged);
       charged = memory;
       if (isWhole) {
@@ -141,7 +148,7 @@ export class ValueReader {
         this.#measured = scan.at;
         return scan.at;
       }
-      if (!this.#add(await this.#source.read())) throw new Malformed("connection ended within a value");
+      if (!this.#add(await this.#source.read(), scan.lengthMin)) throw new Malformed("connection ended within a value");
     }
   }
 
@@ -164,7 +171,7 @@ export class ValueReader {
     const first = new Scan(0, values);
     while (!first.advance(this.#buffer.subarray(this.#start, this.#end), bytesMax)) {
       if (first.lengthMin > bytesMax) throw new Malformed(`value is larger than ${bytesMax} bytes`);
-      if (!this.#add(await this.#source.read())) throw new Malformed("connection ended within a list");
+      if (!this.#add(await this.#source.read(), first.lengthMin)) throw new Malformed("connection ended within a list");
     }
     let length = first.at;
     const arrived = this.#buffer.subarray(this.#start, this.#end);
@@ -221,8 +228,8 @@ export class ValueReader {
     return this.#source.read();
   }
 
-  /** False at the end of the source. */
-  #add(chunk: Bytes | undefined): boolean {
+  /** False at the end of the source. The caller must add chunks until `lengthMin` are unread. */
+  #add(chunk: Bytes | undefined, lengthMin = 0): boolean {
     if (chunk === undefined) return false;
     this.onChunk?.(chunk.length);
     const held = this.#end - this.#start;
@@ -233,16 +240,31 @@ export class ValueReader {
       this.#end = chunk.length;
       return true;
     }
-    if (this.#end + chunk.length > this.#buffer.length) {
-      const larger = new Uint8Array(Math.max(held + chunk.length, 2 * held));
+
+    this.#gathered.push(chunk);
+    this.#gatheredBytes += chunk.length;
+    const length = held + this.#gatheredBytes;
+    if (length >= lengthMin || length < this.#gathered.length * gatheredChunkBytesMin) this.#joinGathered();
+    return true;
+  }
+
+  #joinGathered(): void {
+    const held = this.arrived;
+    if (this.#end + this.#gatheredBytes > this.#buffer.length) {
+      const length = held + this.#gatheredBytes;
+      const larger = new Uint8Array(Math.max(length + Math.min(length, spareBytes), 2 * held));
       larger.set(this.#buffer.subarray(this.#start, this.#end));
       this.#buffer = larger;
       this.#start = 0;
       this.#end = held;
     }
-    this.#buffer.set(chunk, this.#end);
-    this.#end += chunk.length;
-    return true;
+
+    for (const chunk of this.#gathered) {
+      this.#buffer.set(chunk, this.#end);
+      this.#end += chunk.length;
+    }
+    this.#gathered = [];
+    this.#gatheredBytes = 0;
   }
 
   /**

@@ -198,7 +198,8 @@ export class RpcClient {
   ): Promise<RpcResponse<Body | Value>> {
     this.#sequence++;
     const sequence = this.#sequence;
-    if (!callStream.stream.write(encodeRequest({ sequence, method, args }))) await callStream.stream.drained();
+    const { stream } = callStream;
+    for (const piece of encodeRequest({ sequence, method, args })) if (!stream.write(piece)) await stream.drained();
     let response: RpcResponse<Body | Value> | undefined;
     try {
       response = await readResponse<Body>(callStream.reader, readBody);
@@ -206,12 +207,12 @@ export class RpcClient {
         throw new Malformed(`response ${response.sequence} does not answer request ${sequence}`);
     } catch (error) {
       // Nobody will read the rest of the answer.
-      callStream.stream.abort(error instanceof Error ? error : new Malformed(messageOf(error)));
+      stream.abort(error instanceof Error ? error : new Malformed(messageOf(error)));
       throw error;
     }
     if (response !== undefined) return response;
     // The server is closing the stream, which may take a while. Our direction is closed right away.
-    void release(callStream.stream);
+    void release(stream);
     throw new AgentError("connection-closed", { message: "rpc error making call: EOF" });
   }
 
@@ -275,7 +276,7 @@ export async function callOnce(
 ): Promise<Value> {
   const ended = new AgentError("connection-closed", { message: "rpc error making call: EOF" });
   try {
-    stream.write(encodeRequest({ sequence: 1, method, args }));
+    for (const piece of encodeRequest({ sequence: 1, method, args })) stream.write(piece);
     const response = await withTimeout(
       clock,
       timeout,

@@ -5,7 +5,7 @@
 
 import type { Bytes } from "../../base/bytes.ts";
 import { Fields } from "../../formats/codec/fields.ts";
-import { type Encodable, encodeAll, encodePieces, Malformed, type Value } from "../../formats/codec/msgpack.ts";
+import { type Encodable, encodePieces, Malformed, type Value } from "../../formats/codec/msgpack.ts";
 import type { ValueLimits, ValueReader } from "../../formats/codec/value-stream.ts";
 import { fromWireArgs, toWireArgs } from "./packed.ts";
 
@@ -51,8 +51,13 @@ export interface RpcResponse<Body = Value> {
  */
 export type ReadBody<Body> = (reader: ValueReader, onStreaming?: () => void) => Promise<Body>;
 
-export function encodeRequest(request: { readonly sequence: number; readonly method: string; readonly args: Encodable }): Bytes {
-  return encodeAll({ Seq: request.sequence, ServiceMethod: request.method }, toWireArgs(request.method, request.args));
+/** Encodes a request as pieces to be sent in order. */
+export function encodeRequest(request: {
+  readonly sequence: number;
+  readonly method: string;
+  readonly args: Encodable;
+}): readonly Bytes[] {
+  return encodePieces({ Seq: request.sequence, ServiceMethod: request.method }, toWireArgs(request.method, request.args));
 }
 
 /**

@@ -8,6 +8,9 @@
  * The side that made the connection opens streams with odd numbers, the other side even ones. A
  * violation of the protocol closes the connection.
  *
+ * Frames that are sent together, such as the responses to many watchers, leave in one write. A
+ * write costs a system call and a TLS record, and wakes the other side.
+ *
  * Invariants:
  *
  *   - A stream buffers at most one window.
@@ -23,7 +26,7 @@ import type { Cancel } from "../../base/types/cancel.ts";
 import type { Millis } from "../../base/types/ids.ts";
 import { Malformed } from "../../formats/codec/msgpack.ts";
 import { ValueReader } from "../../formats/codec/value-stream.ts";
-import { type Clock, pauseAwareClock, type Timer } from "../../ports/clock.ts";
+import { type Clock, pauseAwareClock, runInMicrotask, type Timer } from "../../ports/clock.ts";
 import type { Address } from "../../ports/net.ts";
 import type { ByteStream } from "../../ports/streams.ts";
 import { sharedQueueOf, type WorkQueue } from "../../scheduling/limits/scheduler.ts";
@@ -40,6 +43,8 @@ const windowBytes = 256 * 1024;
  * the other streams much.
  */
 const frameBytesMax = 64 * 1024;
+/** Longer content gets a write of its own, which costs less than a copy of it. */
+const copiedBytesMax = 32 * 1024;
 export const streamsMaxDefault = 4096;
 /**
  * Data that was received on all streams of a session and not yet consumed. Readers of requests
@@ -85,8 +90,11 @@ export class YamuxSession {
   readonly #turns: WorkQueue;
   readonly #streams = new Map<number, Stream>();
   readonly #closed = new CancelSource();
-  /** The acknowledgements of new streams. They are sent in front of the next frame. */
-  readonly #unsentAcks: Bytes[] = [];
+  readonly #link: Link;
+  /** The heads and contents of the frames for the next write. */
+  #output: Bytes[] = [];
+  #outputBytes = 0;
+  #isFlushQueued = false;
   #nextId: number;
   #goneAway = false;
   /** Set while the session does not read, because this agent has yet to handle what has arrived. */
@@ -109,6 +117,7 @@ export class YamuxSession {
     this.#options = options;
     this.#reader = new ValueReader(dependencies);
     this.#turns = options.turns ?? sharedQueueOf(options.clock, "critical");
+    this.#link = this.#createLink();
     this.#nextId = options.side === "client" ? 1 : 2;
     this.#armKeepAlive();
     void this.#run();
@@ -148,7 +157,7 @@ export class YamuxSession {
       });
     const id = this.#nextId;
     this.#nextId += 2;
-    const stream = new Stream(id, this.#link());
+    const stream = new Stream(id, this.#link);
     this.#streams.set(id, stream);
     this.#control(frameType.windowUpdate, flag.syn, id, 0);
     return stream;
@@ -157,9 +166,9 @@ export class YamuxSession {
   /** Ends the connection and all its streams. */
   close(reason: Error = new AgentError("closed", { message: "session shutdown" })): void {
     if (this.#closed.aborted) return;
+    this.#flush();
     this.#closed.abort(reason);
     this.#keepAlive?.cancel();
-    this.#ackTimer?.cancel();
     this.#pingDeadline?.cancel();
     for (const stream of this.#streams.values()) stream.fail(reason);
     this.#streams.clear();
@@ -170,18 +179,12 @@ export class YamuxSession {
   async #run(): Promise<void> {
     const reader = this.#reader;
     try {
+      /** Set while a part of a frame's content has yet to arrive. */
+      let frame: IncomingFrame | undefined;
       // Most frames arrive in one piece, and then need no promise besides that of the read.
       while (!this.#closed.aborted && (reader.hasMore || (await reader.fill(1)))) {
-        const version = reader.take(1)[0];
-        if (version !== 0) throw new ProtocolError(`yamux version ${version} is not known`);
-        const head = headOf(
-          reader.arrived >= headLength - 1 ? reader.take(headLength - 1) : await reader.exactly(headLength - 1),
-        );
-        if (head.type === frameType.data || head.type === frameType.windowUpdate) {
-          const stream = this.#streamOf(head);
-          const length = head.type === frameType.data ? head.length : 0;
-          this.#streamFrame(head, stream, reader.arrived >= length ? reader.take(length) : await this.#content(length));
-        } else this.#sessionFrame(head);
+        frame ??= this.#beginFrame(reader.arrived >= headLength ? reader.take(headLength) : await reader.exactly(headLength));
+        if (frame !== undefined && this.#continueFrame(frame)) frame = undefined;
         if (this.#bufferedBytes > sessionBytesMax) await this.#pause(new Promise((resolve) => this.#whenConsumed(resolve)));
         if (this.#controlBytes > controlBytesMax) await this.#blocked;
         if (reader.hasMore && this.#mustWait()) await this.#nextTurn();
@@ -214,13 +217,34 @@ export class YamuxSession {
     }
   }
 
-  /** Waits for the rest of a frame. */
-  async #content(length: number): Promise<Bytes> {
-    const { account } = this.#dependencies;
-    account?.charge(memoryOf(length));
-    const content = await this.#reader.exactly(length);
-    account?.give(memoryOf(length));
-    return content;
+  /** Handles the head of a frame. Returns undefined if the frame belongs to no stream. */
+  #beginFrame(bytes: Bytes): IncomingFrame | undefined {
+    const head = headOf(bytes);
+    const isData = head.type === frameType.data;
+    if (!isData && head.type !== frameType.windowUpdate) {
+      this.#sessionFrame(head);
+      return undefined;
+    }
+
+    const stream = this.#streamOf(head);
+    if (!isData) stream?.credited(head.length);
+    return { stream, flags: head.flags, missingBytes: isData ? head.length : 0 };
+  }
+
+  /**
+   * Passes on the content that has arrived, because joining its parts would copy them. Returns true
+   * at the end of the frame.
+   */
+  #continueFrame(frame: IncomingFrame): boolean {
+    const { stream, flags } = frame;
+    const length = Math.min(frame.missingBytes, this.#reader.arrived);
+    if (length > 0) this.#deliver(stream, this.#reader.take(length));
+    frame.missingBytes -= length;
+    if (frame.missingBytes > 0) return false;
+
+    if (flags & flag.rst) this.#reset(stream);
+    else if (flags & flag.fin) stream?.ended();
+    return true;
   }
 
   #sessionFrame({ type, flags, length }: Head): void {
@@ -250,17 +274,16 @@ export class YamuxSession {
     return stream;
   }
 
-  #streamFrame({ type, flags, length }: Head, stream: Stream | undefined, content: Bytes): void {
+  #deliver(stream: Stream | undefined, content: Bytes): void {
+    if (stream?.received(content) !== true) return;
+    this.#bufferedBytes += content.length + frameOverheadBytes;
+    this.#dependencies.account?.charge(memoryOf(content.length));
+  }
+
+  #reset(stream: Stream | undefined): void {
     if (stream === undefined) return;
-    if (type === frameType.windowUpdate) stream.credited(length);
-    else if (length > 0 && stream.received(content)) {
-      this.#bufferedBytes += length + frameOverheadBytes;
-      this.#dependencies.account?.charge(memoryOf(length));
-    }
-    if (flags & flag.rst) {
-      this.#forget(stream);
-      stream.fail(new AgentError("connection-closed", { message: "connection reset" }));
-    } else if (flags & flag.fin) stream.ended();
+    this.#forget(stream);
+    stream.fail(new AgentError("connection-closed", { message: "connection reset" }));
   }
 
   #incoming(id: number): void {
@@ -272,35 +295,26 @@ export class YamuxSession {
       this.#control(frameType.windowUpdate, flag.rst, id, 0);
       return;
     }
-    const stream = new Stream(id, this.#link());
+    const stream = new Stream(id, this.#link);
     this.#streams.set(id, stream);
     this.#acknowledge(id);
     accept(stream);
   }
 
-  /**
-   * Delays the acknowledgement until the next frame is sent, which is usually the response. A write
-   * of its own would cost a TLS record and a system call.
-   */
+  /** The acknowledgement waits for the next frame, which is usually the response. */
   #acknowledge(id: number): void {
-    this.#ackTimer ??= this.#options.clock.after(ackDelayMax, () => this.#send(this.#takeAcks(), true));
-    this.#unsentAcks.push(frame(frameType.windowUpdate, flag.ack, id, 0));
+    this.#ackTimer ??= this.#options.clock.after(ackDelayMax, this.#flush);
+    this.#queueControl(frameType.windowUpdate, flag.ack, id, 0);
   }
 
-  #takeAcks(): Bytes {
-    this.#ackTimer?.cancel();
-    this.#ackTimer = undefined;
-    return concat(this.#unsentAcks.splice(0));
-  }
-
-  #link(): Link {
+  #createLink(): Link {
     return {
       local: this.#dependencies.local,
       remote: this.#dependencies.remote,
       account: this.#dependencies.account,
       turns: this.#turns,
       blocked: () => this.#blocked,
-      data: (id, content) => this.#send(frame(frameType.data, 0, id, content.length, content), false),
+      data: (id, content) => this.#data(id, content),
       control: (flags, id, credit) => this.#control(frameType.windowUpdate, flags, id, credit),
       consumed: (length) => {
         this.#bufferedBytes -= length + frameOverheadBytes;
@@ -323,15 +337,52 @@ export class YamuxSession {
   }
 
   #control(type: number, flags: number, id: number, length: number): void {
-    if (!this.#closed.aborted) this.#send(frame(type, flags, id, length), true);
+    this.#queueControl(type, flags, id, length);
+    this.#send();
   }
 
-  #send(bytes: Bytes, isControl: boolean): void {
+  #queueControl(type: number, flags: number, id: number, length: number): void {
+    this.#output.push(encodeHead(type, flags, id, length));
+    this.#outputBytes += headLength;
+    if (this.#blocked !== undefined) this.#controlBytes += headLength;
+  }
+
+  #data(id: number, content: Bytes): void {
+    this.#output.push(encodeHead(frameType.data, 0, id, content.length));
+    if (content.length > copiedBytesMax) {
+      this.#flush();
+      this.#write(content);
+      return;
+    }
+
+    this.#output.push(content);
+    this.#outputBytes += headLength + content.length;
+    this.#send();
+  }
+
+  /** Writes the queued frames in a microtask, or at once if no more should join them. */
+  #send(): void {
+    if (this.#outputBytes >= frameBytesMax) this.#flush();
+    else if (!this.#isFlushQueued) {
+      this.#isFlushQueued = true;
+      runInMicrotask(this.#flush);
+    }
+  }
+
+  readonly #flush = (): void => {
+    const output = this.#output;
+    this.#output = [];
+    this.#outputBytes = 0;
+    this.#isFlushQueued = false;
+    this.#ackTimer?.cancel();
+    this.#ackTimer = undefined;
+    if (output.length > 0) this.#write(concat(output));
+  };
+
+  #write(bytes: Bytes): void {
     if (this.#closed.aborted) return;
-    const output = this.#unsentAcks.length === 0 ? bytes : concat([this.#takeAcks(), bytes]);
-    const taken = this.#dependencies.write(output);
-    if (isControl && this.#blocked !== undefined) this.#controlBytes += output.length;
-    if (!taken && this.#blocked === undefined) this.#blocked = this.#waitForTransport();
+    const hasRoom = this.#dependencies.write(bytes);
+    if (!hasRoom) this.#blocked ??= this.#waitForTransport();
   }
 
   async #waitForTransport(): Promise<void> {
@@ -577,7 +628,7 @@ class Stream implements YamuxStream {
   }
 }
 
-/** The content of a frame may be a view of a buffer that has grown by doubling. */
+/** Content may be a view of a buffer of twice its size. */
 function memoryOf(length: number): number {
   return 2 * length + frameOverheadBytes;
 }
@@ -589,17 +640,25 @@ interface Head {
   readonly length: number;
 }
 
-/** Reads the head of a frame after its version. All known flags are in their second byte. */
-function headOf(bytes: Bytes): Head {
-  return { type: bytes[0] as number, flags: bytes[2] as number, id: readUint32(bytes, 3), length: readUint32(bytes, 7) };
+/** A frame of a stream, while its content arrives. */
+interface IncomingFrame {
+  /** Undefined if the stream has ended. */
+  readonly stream: Stream | undefined;
+  readonly flags: number;
+  missingBytes: number;
 }
 
-function frame(type: number, flags: number, id: number, length: number, content?: Bytes): Bytes {
-  const bytes = new Uint8Array(headLength + (content?.length ?? 0));
+/** All known flags are in their second byte. */
+function headOf(bytes: Bytes): Head {
+  if (bytes[0] !== 0) throw new ProtocolError(`yamux version ${bytes[0]} is not known`);
+  return { type: bytes[1] as number, flags: bytes[3] as number, id: readUint32(bytes, 4), length: readUint32(bytes, 8) };
+}
+
+function encodeHead(type: number, flags: number, id: number, length: number): Bytes {
+  const bytes = new Uint8Array(headLength);
   bytes[1] = type;
   bytes[3] = flags;
   writeUint32(bytes, 4, id);
   writeUint32(bytes, 8, length);
-  if (content !== undefined) bytes.set(content, headLength);
   return bytes;
 }

@@ -317,6 +317,26 @@ describe("msgpack", () => {
     );
   });
 
+  it("msgpack ValueReader reads long strings from chunks of any size, and charges each chunk as it arrives", async () => {
+    const long = Uint8Array.from({ length: 20_000 }, (_, at) => at % 251);
+    const message = encode([long, long.subarray(1), 7]);
+    for (const chunk of [100, 1500, 7000, 30_000]) {
+      const reader = trickling([...message, ...message], chunk);
+      let received = 0;
+      let charged = 0;
+      reader.onChunk = (length) => {
+        assert.ok(charged >= received, `${charged} of ${received} bytes are charged`);
+        received += length;
+      };
+      const charge = (length: number): void => {
+        charged += length;
+      };
+      assert.deepEqual(await reader.value(100_000, { charge }), [long, long.subarray(1), 7]);
+      reader.onChunk = undefined;
+      assert.deepEqual(await reader.values(1, 100_000), [[long, long.subarray(1), 7]]);
+    }
+  });
+
   it("msgpack ValueReader rejects an oversized value from its length header alone", async () => {
     await assert.rejects(new ValueReader(sourceFromBytes(bytesOf("da1000"))).value(4096), /larger than 4096/);
     await assert.rejects(new ValueReader(sourceFromBytes(bytesOf("ddffffffff"))).value(4096), /larger than 4096/);

@@ -66,7 +66,7 @@ describe("an overloaded RPC server", () => {
       const session = new YamuxSession(connection, { side: "client", clock: world.clock });
       return (method: string): ByteStream => {
         const stream = session.open();
-        stream.write(encodeRequest({ sequence: 1, method, args: {} }));
+        stream.write(concat(encodeRequest({ sequence: 1, method, args: {} })));
         return stream;
       };
     }
@@ -129,7 +129,7 @@ describe("unauthenticated callers at the server port", () => {
     await world.pass(100);
     clock.skip(10_000);
     await clock.advance(0);
-    stream.write(concat([Uint8Array.of(firstByte.consul), encodeRequest({ sequence: 1, method: "Status.Ping", args: {} })]));
+    stream.write(concat([Uint8Array.of(firstByte.consul), ...encodeRequest({ sequence: 1, method: "Status.Ping", args: {} })]));
     assert.equal((await world.settle(readResponse(new ValueReader(stream))))?.error, "");
   });
 
@@ -143,7 +143,7 @@ describe("unauthenticated callers at the server port", () => {
       connection.write(Uint8Array.of(firstByte[protocol]));
       const stream =
         protocol === "consul" ? connection : new YamuxSession(connection, { side: "client", clock: world.clock }).open();
-      stream.write(encodeRequest({ sequence: 1, method: "Test.Hold", args: { X: Array(1100).fill({}) } }));
+      stream.write(concat(encodeRequest({ sequence: 1, method: "Test.Hold", args: { X: Array(1100).fill({}) } })));
       await world.pass(100);
       assert.equal(cancels[0]?.aborted, false);
       const other = budget.open({ port: "rpc", host: "10.1.0.2", evict() {} }, 0);
@@ -158,7 +158,7 @@ describe("unauthenticated callers at the server port", () => {
       let garbage = 0;
       const { world } = await serving(ping, {}, new ConnectionBudget(1_000_000, (length) => (garbage += length)));
       const stream = await world.settle(world.streams("10.1.0.1").connect(at, { timeout: 1000 }));
-      const request = encodeRequest({ sequence: 1, method: "Status.Ping", args: {} });
+      const request = concat(encodeRequest({ sequence: 1, method: "Status.Ping", args: {} }));
       stream.write(concat([Uint8Array.of(firstByte.consul), ...Array(count).fill(request)]));
       const reader = new ValueReader(stream);
       for (let left = count; left > 0; left--) await world.settle(readResponse(reader));
@@ -177,7 +177,7 @@ describe("unauthenticated callers at the server port", () => {
     for (const length of [10_000, 10]) {
       const stream = await world.settle(world.streams("10.1.0.1").connect(at, { timeout: 1000 }));
       stream.write(Uint8Array.of(firstByte.consul));
-      stream.write(encodeRequest({ sequence: 1, method: "Test.Count", args: { X: Array(length).fill({}) } }));
+      stream.write(concat(encodeRequest({ sequence: 1, method: "Test.Count", args: { X: Array(length).fill({}) } })));
     }
     await world.pass(100);
     assert.equal(calls, 1);

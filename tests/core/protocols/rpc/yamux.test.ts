@@ -274,6 +274,36 @@ describe("yamux", () => {
     assert.deepEqual(writes(), ["000100020000000100000000" + "00000000000000010000000161"]);
   });
 
+  it("yamux sends the openings, contents and ends of streams that are written together in one write", async () => {
+    const { session, writes } = bare("client");
+    const first = session.open();
+    const second = session.open();
+    first.write(utf8("a"));
+    void second.closeWrite();
+    await settled();
+    assert.deepEqual(writes(), [`${twoOpenings}00000000000000010000000161000100040000000300000000`]);
+  });
+
+  it("yamux sends what was written just before the session is closed", async () => {
+    const { session, written } = bare("client");
+    session.open().write(utf8("a"));
+    session.close();
+    await settled();
+    assert.equal(written(), "00010001000000010000000000000000000000010000000161");
+  });
+
+  it("yamux passes on the parts of a frame as they arrive, and applies its flags after the last", async () => {
+    const accepted: YamuxStream[] = [];
+    const { near } = bare("server", (stream) => accepted.push(stream));
+    near.write(bytesOf("00000005000000010000000261"));
+    await settled();
+    const stream = accepted[0] as YamuxStream;
+    assert.equal(text((await stream.read()) as Bytes), "a");
+    const rest = readAll(stream);
+    near.write(utf8("b"));
+    assert.equal(text(await rest), "b");
+  });
+
   it("yamux sessions that open within one second send their keep-alives at the same moment", async () => {
     const world = new VirtualWorld();
     const begun = world.clock.monotonic();
