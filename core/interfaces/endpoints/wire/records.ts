@@ -39,14 +39,6 @@ import { bytesOrNil, listOrNil, type Struct, strictUtf8Field, structsField } fro
 /** The indexes of a record that a client sends. The catalog has not applied it yet. */
 const unapplied: Indexed = { createIndex: 0, modifyIndex: 0 };
 
-function encodeIndexed({ createIndex, modifyIndex }: Indexed): Struct {
-  return { CreateIndex: createIndex, ModifyIndex: modifyIndex };
-}
-
-function decodeRaftIndex(fields: Fields): Indexed {
-  return { createIndex: fields.unsigned("CreateIndex"), modifyIndex: fields.unsigned("ModifyIndex") };
-}
-
 /** Removes the indexes from a record that a client sent. */
 export function withoutIndexes<Record extends Indexed>(record: Record): Omit<Record, keyof Indexed> {
   const { createIndex: _create, modifyIndex: _modify, ...fields } = record;
@@ -122,14 +114,16 @@ export function decodeCheckServiceNode(fields: Fields): CheckServiceNode {
 
 // ---- structs.DirEntry
 
+/** The fields are in the order of the wire, so the encoder need not sort them. */
 export function encodeKv(record: KvRecord): Struct {
   return {
-    Key: record.key,
-    Value: bytesOrNil(record.value),
+    CreateIndex: record.createIndex,
     Flags: record.flags,
+    Key: record.key,
     LockIndex: record.lockIndex,
+    ModifyIndex: record.modifyIndex,
     Session: record.session ?? "",
-    ...encodeIndexed(record),
+    Value: bytesOrNil(record.value),
   };
 }
 
@@ -140,7 +134,8 @@ export function decodeKv(fields: Fields): KvRecord {
     flags: fields.uint64("Flags"),
     lockIndex: fields.unsigned("LockIndex"),
     session: fields.text("Session") || undefined,
-    ...decodeRaftIndex(fields),
+    createIndex: fields.unsigned("CreateIndex"),
+    modifyIndex: fields.unsigned("ModifyIndex"),
     time: 0,
   };
 }

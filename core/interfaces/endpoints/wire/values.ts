@@ -26,10 +26,10 @@ export function durationFieldAsMillis(fields: Fields, name: string): Millis {
  * `Malformed` if the bytes are not UTF-8.
  */
 export function strictUtf8Field(fields: Fields, name: string): string {
-  const bytes = fields.bytes(name);
-  if (bytes === undefined) return "";
-  const text = strictText(bytes);
-  if (text === undefined) throw new Malformed(`${name} is not valid UTF-8`);
+  const text = fields.text(name);
+  // Invalid bytes are decoded as U+FFFD, which is also a valid character.
+  const isInvalid = text.includes("\uFFFD") && strictText(fields.bytes(name) as Bytes) === undefined;
+  if (isInvalid) throw new Malformed(`${name} is not valid UTF-8`);
   return text;
 }
 
