@@ -244,7 +244,12 @@ export class ServerCalls {
     const server = servers.first();
     if (server === undefined) return undefined;
     const read = monitor.add(server, { needsLeader: true, isBlocking: true, begun: clock.monotonic(), cancel });
-    const readAll = (reader: ValueReader): Promise<void> => readStreamedReplies(reader, take);
+    const readAll = (reader: ValueReader): Promise<void> =>
+      readStreamedReplies(reader, (reply) => {
+        // This spares the next write its ping.
+        servers.markResponsive(server);
+        return take(reply);
+      });
     const ended = client.receive(server.address, method, args, readAll, { cancel: read.cancel }).catch((error: unknown) => {
       throw explainOutcome(read, server, client)?.error ?? error;
     });

@@ -127,8 +127,8 @@ export class Outbox {
   #gone = false;
 
   /**
-   * With a clock, frames that must not be dropped are gathered as {@link Clock.soon} says. Without
-   * one, they leave in the next microtask.
+   * With a clock, frames that may wait are gathered as {@link Clock.soon} says. Without one, they
+   * leave in the next microtask.
    */
   constructor(stream: ByteStream, bytesMax: number, clock?: Clock) {
     this.#stream = stream;
@@ -141,14 +141,16 @@ export class Outbox {
     return this.#bytes;
   }
 
-  push(frame: Bytes, droppable: boolean): void {
+  /**
+   * Raft pushes all messages of a turn together. Requests and answers come one by one, each for
+   * another client, so by default they wait for more of them.
+   */
+  push(frame: Bytes, droppable: boolean, mayWait: boolean = !droppable): void {
     this.#queue.push({ frame, droppable });
     this.#bytes += frame.length;
     if (this.#bytes > this.#bytesMax) this.#drop();
     if (this.#flushing || this.#gone) return;
-    // Raft pushes all messages of a turn together. Requests and answers come one by one, each for
-    // another client, so it pays to wait for more of them.
-    if (droppable || this.#clock === undefined) {
+    if (!mayWait || this.#clock === undefined) {
       this.#flushing = true;
       runInMicrotask(() => this.#flush());
     } else if (!this.#due) {

@@ -198,11 +198,11 @@ export class Link {
     void this.#dial();
   }
 
-  /** Sends a message, which may be lost. */
-  send(message: Bytes): void {
+  /** Sends a message, which may be lost. With `mayWait`, all work that is ready runs first. */
+  send(message: Bytes, mayWait = false): void {
     this.#endIfOutdated();
     const frame = encodeFrame(frameType.message, message);
-    if (this.#outbox !== undefined) this.#outbox.push(frame, true);
+    if (this.#outbox !== undefined) this.#outbox.push(frame, true, mayWait);
     else if (this.#state === "dialing") {
       if (this.#kept.length >= keptMax) this.#kept.shift();
       this.#kept.push(frame);

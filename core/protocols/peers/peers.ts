@@ -202,9 +202,9 @@ export class Peers {
     return this.#callers.size > 0;
   }
 
-  /** Sends a message, which may be lost. */
-  send(to: NodeId, message: Bytes, traffic: TrafficClass = "control"): void {
-    this.#link(to, traffic)?.send(message);
+  /** As {@link Link.send}. */
+  send(to: NodeId, message: Bytes, traffic: TrafficClass = "control", mayWait = false): void {
+    this.#link(to, traffic)?.send(message, mayWait);
   }
 
   /** As {@link Link.request}. */

@@ -171,7 +171,7 @@ export class RaftNode {
         this.#marker.onCommitted();
         return state.apply(entries, awaitedFrom);
       },
-      send: (message) => peers.send(message.to, encodeMessage(message), trafficClassOf(message)),
+      send: (message) => peers.send(message.to, encodeMessage(message), trafficClassOf(message), mayWait(message)),
       onConfiguration: () => {
         if (this.#leading) log.onFollowers(this.lastIndex);
         events.onConfiguration();
@@ -637,6 +637,11 @@ export class RaftNode {
 /** Even an empty `append` must not overtake earlier entries, and neither must `timeoutNow`. */
 function trafficClassOf({ kind }: RaftMessage): TrafficClass {
   return kind === "append" || kind === "snapshotChunk" || kind === "timeoutNow" ? "bulk" : "control";
+}
+
+/** The responses to writers go before the news of their commit, which wakes followers' watchers. */
+function mayWait(message: RaftMessage): boolean {
+  return message.kind === "append" && message.isCommitOnly === true;
 }
 
 /** The same store, but on a small disk a save first removes all snapshots but the newest. */

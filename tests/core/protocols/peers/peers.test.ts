@@ -123,6 +123,11 @@ describe("an outbox", () => {
     assert.deepEqual(written, ["abc", "de"]);
     await soon();
     assert.deepEqual(written, ["abc", "de"]);
+    outbox.push(utf8("f"), true, true);
+    await Promise.resolve();
+    assert.deepEqual(written, ["abc", "de"]);
+    await soon();
+    assert.deepEqual(written, ["abc", "de", "f"]);
   });
 
   it("the peer Outbox stops writing when its stream fails, and returns the unsent frames", async () => {
