@@ -40,8 +40,15 @@ export interface ApiResponse<Body> {
   readonly token: string;
 }
 
+/** The part of a `Response` that the client reads. */
+export interface AgentResponse extends Pick<Response, "status" | "ok" | "type" | "text" | "arrayBuffer"> {
+  readonly headers: Pick<Headers, "get" | "has">;
+}
+
+export type AgentFetch = (url: string, init: RequestInit) => Promise<AgentResponse>;
+
 export async function exchange<Body>(
-  fetch: NonNullable<BasicClientOptions["fetch"]>,
+  fetch: AgentFetch,
   url: URL,
   tokenOption: BasicClientOptions["token"],
   request: ApiRequest,
@@ -65,7 +72,7 @@ export async function exchange<Body>(
   abortAfter(limit, timeout as number, () => new Error(`no answer in ${timeout} ms`));
 
   let token: string;
-  let response: Response;
+  let response: AgentResponse;
   let content: string | Uint8Array;
 
   try {
@@ -84,7 +91,8 @@ export async function exchange<Body>(
     const advice = limit.signal.aborted ? "Is the agent up, and does its cluster have a leader?" : "Does an agent run there?";
     throw new ConsulError("unavailable", `${subject} failed (${describeError(cause)}). ${advice}`, { cause });
   } finally {
-    limit.abort();
+    // Without a reason, the runtime would create an exception with a stack trace.
+    limit.abort(null);
   }
 
   const { status, headers } = response;
@@ -132,13 +140,18 @@ function parseToken(given: string | undefined): string {
 }
 
 /** The body of an error is always text. */
-async function readContent(response: Response, { responseType }: ApiRequest): Promise<string | Uint8Array> {
+async function readContent(response: AgentResponse, { responseType }: ApiRequest): Promise<string | Uint8Array> {
   if (responseType !== "bytes" || !response.ok) return response.text();
   return new Uint8Array(await response.arrayBuffer());
 }
 
 /** Returns the parsed body, or throws the error that the response stands for. */
-function parseResponse(subject: string, request: ApiRequest, { ok, status }: Response, content: string | Uint8Array): unknown {
+function parseResponse(
+  subject: string,
+  request: ApiRequest,
+  { ok, status }: AgentResponse,
+  content: string | Uint8Array,
+): unknown {
   const { method = "GET", parse = JSON.parse, acceptedStatus, responseType } = request;
   if (typeof content !== "string") return content;
 

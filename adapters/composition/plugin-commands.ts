@@ -17,6 +17,7 @@ import { clientRules } from "../client/fetch/client.ts";
 import type { Client } from "../client/fetch/types.ts";
 import { createSocketClient } from "../client/mesh/client.ts";
 import { createAgentFetch } from "../client/node-http/agent-fetch.ts";
+import type { BasicClientOptions } from "../client/options.ts";
 import { type CommandContext, type CommandFlag, type PluginCommand, parseCommand } from "../plugin-host/extensions/commands.ts";
 import type { Plugin } from "../plugin-host/plugin.ts";
 import { describeThrown } from "../plugin-host/support/status.ts";
@@ -171,7 +172,7 @@ async function connect({ context, given, flags }: Call<Flags>): Promise<Client> 
     headers: authorization === undefined ? {} : { authorization },
     tlsKey: "command",
     readTls: async () => tls,
-  });
+  }) as NonNullable<BasicClientOptions["fetch"]>;
 
   const consistency = "stale" in query ? "stale" : undefined;
   const options = { address: origin + pathPrefix, token, fetch, datacenter, consistency, shutdownDelay: 0 } as const;

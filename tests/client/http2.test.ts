@@ -7,6 +7,7 @@ import { Http1Connection } from "../../adapters/client/node-http/http1.ts";
 import { openHttp2 } from "../../adapters/client/node-http/http2.ts";
 import { Pool } from "../../adapters/client/node-http/pool.ts";
 import { encodeRequest } from "../../adapters/client/node-http/request.ts";
+import { toResponse } from "../../adapters/client/node-http/response.ts";
 import { range } from "../adapters/client/fake-agent.ts";
 import { replace } from "../adapters/client/scripted/virtual-time.ts";
 import { assert, type Cleanup, itWithCleanup } from "../support/harness.ts";
@@ -172,7 +173,7 @@ for (const isHttp2 of [true, false])
       };
       Object.assign(socket, { ref: setTo(true), unref: setTo(false) });
       const connection = isHttp2 ? await openHttp2(socket, route, new AbortController().signal) : new Http1Connection(socket);
-      const response = exchange(connection, await encodeRequest(route, "/", {}), Infinity);
+      const response = exchange(connection, await encodeRequest(route, "/", {}), Infinity).then(toResponse);
       await (isHttp2 ? once(server, "stream") : once(peer, "data"));
       assert.deepEqual(isReferenced, true);
       peer.write(isHttp2 ? head(1, flag.endStream) : "HTTP/1.1 204 Empty\r\n\r\n");

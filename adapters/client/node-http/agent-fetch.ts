@@ -8,11 +8,13 @@ import { CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
 import { goErrorText } from "../../ports/node-api/system/go-errors.ts";
 import { connectAlongRoute, dialRouteOf, needsAbsoluteFormTarget } from "../../ports/portable/http/http-route.ts";
 import { ConsulError } from "../errors.ts";
+import type { AgentFetch, AgentResponse } from "../exchange.ts";
 import { AttemptError } from "../fetch/sending.ts";
 import { singleton } from "../singleton.ts";
 import { abortable } from "../waiting.ts";
 import { clock, type Route, tls } from "./dial.ts";
 import { Pool } from "./pool.ts";
+import { toAgentResponse } from "./response.ts";
 
 /** As in Go. The client's `timeout` usually comes first. */
 const connectTimeout = 30_000;
@@ -55,14 +57,14 @@ interface AgentAccess {
 type AgentRoute = Route & { readonly isForProxy: boolean };
 
 /** Makes the default of the option `fetch`. */
-export function createAgentFetch(access: AgentAccess): (href: string, init: RequestInit) => Promise<Response> {
+export function createAgentFetch(access: AgentAccess): AgentFetch {
   /** One for each address of the client. */
   const routes = new Map<string, AgentRoute>();
   return async (href, init) => {
     const { origin, pathname, search } = new URL(href);
     const route = routes.get(origin) ?? routeTo(origin, access);
     routes.set(origin, route);
-    const send = () => pool.send(route, route.isForProxy ? href : pathname + search, init, 0);
+    const send = () => pool.request(route, route.isForProxy ? href : pathname + search, init, 0, toAgentResponse);
 
     try {
       if (unqueued.test(href)) return await send();
@@ -84,7 +86,7 @@ function withTlsHint(cause: unknown, { socketPath, origin }: Route): unknown {
   return new ConsulError("unavailable", `TLS with ${socketPath ?? origin} failed (${reason}). ${hint}`, { cause });
 }
 
-async function enqueue(agent: string, send: () => Promise<Response>, signal: AbortSignal): Promise<Response> {
+async function enqueue(agent: string, send: () => Promise<AgentResponse>, signal: AbortSignal): Promise<AgentResponse> {
   const queue = queues.get(agent) ?? new Set();
   queues.set(agent, queue);
   let start!: () => void;

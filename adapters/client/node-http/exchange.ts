@@ -6,7 +6,7 @@ import { bytesOf, isBlobLike, readerOf } from "../fetch/body.ts";
 import { AttemptError } from "../fetch/sending.ts";
 import { delayMax } from "../waiting.ts";
 import type { EncodedRequest } from "./request.ts";
-import { type ResponseHead, toResponse } from "./response.ts";
+import type { ResponseHead } from "./response.ts";
 
 /** A longer body is written in pieces, each of which counts as progress. */
 const pieceBytesMax = 64 * 1024;
@@ -35,9 +35,9 @@ export interface RequestStream {
 }
 
 /** `timeout` limits the wait for the head, and begins again with each piece of the upload. */
-export function exchange(connection: Connection, request: EncodedRequest, timeout: number): Promise<Response> {
+export function exchange(connection: Connection, request: EncodedRequest, timeout: number): Promise<ResponseHead> {
   const { body, signal } = request;
-  return new Promise<ResponseHead>((resolve, reject) => {
+  return new Promise((resolve, reject) => {
     let received: ResponseHead | undefined;
     const fitsOnePiece = body instanceof Uint8Array && body.length <= pieceBytesMax;
     let isUploading = body !== undefined && !fitsOnePiece;
@@ -104,7 +104,7 @@ export function exchange(connection: Connection, request: EncodedRequest, timeou
     };
 
     upload(request, outgoing, onProgress).then(onUploaded, fail);
-  }).then(toResponse);
+  });
 }
 
 function piecesOf(body: EncodedRequest["body"]) {

@@ -16,6 +16,7 @@ import { dial, type Route } from "./dial.ts";
 import { type Connection, exchange } from "./exchange.ts";
 import { Http1Connection } from "./http1.ts";
 import { encodeRequest } from "./request.ts";
+import { type ResponseHead, toResponse } from "./response.ts";
 
 const sweepInterval = 500;
 
@@ -27,7 +28,18 @@ export class Pool {
   #sweeper: ReturnType<typeof setInterval> | undefined;
 
   /** Rejects as `Sender.send` does. */
-  async send(route: Route, path: string, init: RequestInit, timeout: number): Promise<Response> {
+  send(route: Route, path: string, init: RequestInit, timeout: number): Promise<Response> {
+    return this.request(route, path, init, timeout, toResponse);
+  }
+
+  /** Like {@link send}, but resolves with the result of `read`, which must consume the body. */
+  async request<Result>(
+    route: Route,
+    path: string,
+    init: RequestInit,
+    timeout: number,
+    read: (head: ResponseHead) => Result | Promise<Result>,
+  ): Promise<Result> {
     const request = await encodeRequest(route, path, init);
     const { signal } = request;
     if (signal) allowManyListeners(signal);
@@ -37,7 +49,7 @@ export class Pool {
       signal?.throwIfAborted();
       const connection = this.#take(route) ?? (await this.#openBefore(deadline, route, signal));
       try {
-        return await exchange(connection, request, deadline - performance.now());
+        return await exchange(connection, request, deadline - performance.now()).then(read);
       } catch (error) {
         // Healthy servers of HTTP/2 retire connections, and refuse the requests that are under way.
         if (isRepeat || !isUnsent(error)) throw error;

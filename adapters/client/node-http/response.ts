@@ -1,7 +1,9 @@
 /** From a response of node:http or node:http2 to a `Response`. */
 import { Buffer } from "node:buffer";
 import { PassThrough, type Readable } from "node:stream";
+import { text } from "../../../core/base/bytes.ts";
 import { ConsulError } from "../errors.ts";
+import type { AgentResponse } from "../exchange.ts";
 import { statusesWithoutBody, withFields } from "../fetch/response.ts";
 import { AttemptError } from "../fetch/sending.ts";
 import { type DecoderFactory, decode, decodersOf } from "./decoding.ts";
@@ -46,6 +48,28 @@ export function toResponse(head: ResponseHead): Response | Promise<Response> {
   return toBufferedResponse(head, headers);
 }
 
+/**
+ * Reads a whole response for the client's own calls. On Node, a `Response` and its web stream
+ * would be the most expensive part of a call.
+ */
+export async function toAgentResponse(head: ResponseHead): Promise<AgentResponse> {
+  const { status } = head;
+  const { headers, encoding } = parseHeaders(head.rawHeaders);
+  // Only a proxy compresses without being asked, or switches protocols.
+  if (encoding || status < 200) return toResponse(head);
+
+  const body = await readBody(head);
+  const byName = new Map(headers);
+  return {
+    status,
+    ok: status < 300,
+    type: "default",
+    headers: { get: (name) => byName.get(name.toLowerCase()) ?? null, has: (name) => byName.has(name.toLowerCase()) },
+    text: async () => text(body),
+    arrayBuffer: async () => new Uint8Array(body).buffer,
+  };
+}
+
 /** Returns the end-to-end headers, and the list of all content codings. */
 function parseHeaders(rawHeaders: readonly string[]) {
   const headers: [string, string][] = [];
@@ -61,20 +85,23 @@ function parseHeaders(rawHeaders: readonly string[]) {
 }
 
 async function toBufferedResponse(head: ResponseHead, headers: [string, string][]): Promise<Response> {
+  const bytes = await readBody(head);
+  // Deno makes a byte stream of a Blob, but not of bytes.
+  return createResponse(head, headers, "Deno" in globalThis ? new Blob([bytes]) : bytes);
+}
+
+async function readBody(head: ResponseHead): Promise<Buffer<ArrayBuffer>> {
   const { body } = head;
   const pieces: Buffer<ArrayBuffer>[] = [];
   await new Promise((resolve) => {
     body.on("data", (piece) => pieces.push(piece));
     body.on("end", resolve);
     body.on("close", resolve);
+    if (body.destroyed) resolve(undefined);
   });
   if (!body.readableEnded || head.abortReason) throw truncationError(head);
 
-  // Deno makes a byte stream of a Blob, but not of bytes.
-  if ("Deno" in globalThis) return createResponse(head, headers, new Blob(pieces));
-
-  const bytes = pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces);
-  return createResponse(head, headers, bytes);
+  return pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces);
 }
 
 function createResponse(head: ResponseHead, headers: [string, string][], body: BodyInit | null): Response {

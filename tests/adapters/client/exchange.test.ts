@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { Readable, Writable } from "node:stream";
 import { type Connection, exchange } from "../../../adapters/client/node-http/exchange.ts";
+import { toResponse } from "../../../adapters/client/node-http/response.ts";
 import { assert, it } from "../../support/harness.ts";
 import { settle } from "../../support/virtual-clock.ts";
 
@@ -17,7 +18,7 @@ function start(fields: object, failure?: Error) {
       return { outgoing, cancel };
     },
   };
-  const response = exchange(connection as Connection, { headers: {}, ...fields } as never, Infinity);
+  const response = exchange(connection as Connection, { headers: {}, ...fields } as never, Infinity).then(toResponse);
   return { lengths, outgoing, response, respond };
 }
 /** Timers of the same length fire in their order. */
