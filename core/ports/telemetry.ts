@@ -73,6 +73,7 @@ export interface MetricsTotals {
   readonly samples: readonly (MetricAggregate & { readonly quantiles: readonly number[] })[];
 }
 
+/** It is the same object in each reading, until its name or value changes. */
 export interface MetricGauge {
   readonly name: string;
   readonly labels: MetricLabels;

@@ -171,6 +171,7 @@ export function telemetryContract(): void {
       const { metrics } = telemetry();
       metrics.counter("a").add(1);
       metrics.gauge("b").set(1);
+      assert.equal(metrics.snapshot().gauges[0]?.name, "consul.b");
       metrics.configure({ ...open, prefix: "mine", hostname: "vm" });
       const { counters, gauges } = metrics.snapshot();
       assert.deepEqual([counters[0]?.name, gauges[0]?.name], ["mine.a", "mine.vm.b"]);

@@ -2,9 +2,9 @@
 
 import { emptyBytes, utf8 } from "../../../core/base/bytes.ts";
 import type { EpochMillis } from "../../../core/base/types/ids.ts";
-import { jsonObject, jsonString, jsonStringMap } from "../../../core/formats/go/json-write.ts";
+import { flattened, jsonObject, jsonString, jsonStringMap } from "../../../core/formats/go/json-write.ts";
 import type { Timer } from "../../../core/ports/clock.ts";
-import type { MetricAggregate, MetricGauge, MetricLabels, Metrics, ReadableMetrics } from "../../../core/ports/telemetry.ts";
+import type { MetricAggregate, MetricGauge, Metrics, ReadableMetrics } from "../../../core/ports/telemetry.ts";
 import { type Steps, visitAll } from "../../../core/scheduling/limits/steps.ts";
 import { inTurns } from "../../../core/scheduling/limits/turns.ts";
 import { callerOf } from "../access.ts";
@@ -21,6 +21,7 @@ export type GaugeFilter = (gauge: MetricGauge) => boolean;
 /** The permission to read an agent does not reveal the health of a service. */
 export async function gaugeFilterOf({ agent }: ApiContext, request: HttpRequest): Promise<GaugeFilter> {
   const { authorizer } = await callerOf(agent, request);
+  if (authorizer.allowsAll("service", "read")) return () => true;
   return ({ labels: { service_name: name } }) => name === undefined || authorizer.allows("service", "read", name);
 }
 
@@ -30,7 +31,7 @@ export function* metricsJson(metrics: ReadableMetrics, shows: GaugeFilter = () =
   const aggregate = (value: MetricAggregate): string => aggregateJson(value, intervalMillis / 1000);
   return jsonObject({
     Timestamp: jsonString(timestamp(at)),
-    Gauges: yield* listJson(gauges, (gauge) => (shows(gauge) ? gaugeJson(gauge) : undefined)),
+    Gauges: yield* listJson(gauges, (gauge) => (shows(gauge) ? gaugeTexts.getOrInsertComputed(gauge, gaugeJson) : undefined)),
     Points: "[]",
     Counters: yield* listJson(counters, aggregate),
     Samples: yield* listJson(samples, aggregate),
@@ -47,14 +48,11 @@ function* listJson<Item>(items: readonly Item[], write: (item: Item) => string |
   return `[${texts.join(",")}]`;
 }
 
-const labelTexts = new WeakMap<MetricLabels, string>();
-
-function labelsJson(labels: MetricLabels): string {
-  return labelTexts.getOrInsertComputed(labels, jsonStringMap);
-}
+/** A leader has several gauges for each service, and few of them change between two readings. */
+const gaugeTexts = new WeakMap<MetricGauge, string>();
 
 function gaugeJson({ name, labels, value }: MetricGauge): string {
-  return jsonObject({ Name: jsonString(name), Value: shortest(value), Labels: labelsJson(labels) });
+  return flattened(jsonObject({ Name: jsonString(name), Value: shortest(value), Labels: jsonStringMap(labels) }));
 }
 
 function aggregateJson({ name, labels, count, sum, min, max, sumOfSquares }: MetricAggregate, seconds: number): string {
@@ -69,7 +67,7 @@ function aggregateJson({ name, labels, count, sum, min, max, sumOfSquares }: Met
     Max: finite(max),
     Mean: finite(mean),
     Stddev: finite(Math.sqrt(Math.max(0, variance))),
-    Labels: labelsJson(labels),
+    Labels: jsonStringMap(labels),
   });
 }
 

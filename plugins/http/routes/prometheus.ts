@@ -3,9 +3,9 @@
  * Prometheus sink.
  */
 
-import { sortByBytes } from "../../../core/formats/go/json-write.ts";
+import { flattened, sortByBytes } from "../../../core/formats/go/json-write.ts";
 import type { ProcessUsage } from "../../../core/ports/own-process.ts";
-import type { MetricAggregate, MetricLabels, MetricsTotals } from "../../../core/ports/telemetry.ts";
+import type { MetricAggregate, MetricGauge, MetricLabels, MetricsTotals } from "../../../core/ports/telemetry.ts";
 import { type Steps, visitAll } from "../../../core/scheduling/limits/steps.ts";
 import type { GaugeFilter } from "./metrics.ts";
 
@@ -15,48 +15,75 @@ const quantileNames = ["0.5", "0.9", "0.99"];
 
 type MetricType = "counter" | "gauge" | "summary";
 
+interface Series {
+  readonly type: MetricType;
+  readonly name: string;
+  readonly labels: string;
+  /** Its lines. */
+  readonly text: string;
+}
+
 interface Family {
   readonly type: MetricType;
   /** The key is the text of the labels. */
-  readonly lines: Map<string, string>;
+  readonly texts: Map<string, string>;
 }
+
+/** A leader has several gauges for each service, and few of them change between two scrapes. */
+const seriesOfGauges = new WeakMap<MetricGauge, Series>();
 
 /**
  * Sorts the metrics by name. If two metrics get the same name but have different types, only the
  * first is written.
  */
 export function* prometheusText({ gauges, counters, samples }: MetricsTotals, shows: GaugeFilter = () => true): Steps<string> {
-  const flatNames = new Map<string, string>();
   const families = new Map<string, Family>();
-  const add = (name: string, type: MetricType, labels: MetricLabels, write: (name: string, labels: string) => string): void => {
-    const flat = flatNames.getOrInsertComputed(name, flatten);
-    const family = families.getOrInsertComputed(flat, () => ({ type, lines: new Map() }));
-    const text = labelTexts.getOrInsertComputed(labels, labelText);
-    if (family.type === type) family.lines.set(text, write(flat, text));
+  const add = ({ type, name, labels, text }: Series): void => {
+    const family = families.get(name);
+    if (family === undefined) families.set(name, { type, texts: new Map().set(labels, text) });
+    else if (family.type === type) family.texts.set(labels, text);
   };
 
   yield* visitAll(gauges, (gauge) => {
-    if (shows(gauge)) add(gauge.name, "gauge", gauge.labels, (name, labels) => line(name, labels, gauge.value));
+    if (shows(gauge)) add(seriesOfGauges.getOrInsertComputed(gauge, gaugeSeries));
   });
-  yield* visitAll(counters, (counter) =>
-    add(counter.name, "counter", counter.labels, (name, labels) => line(name, labels, counter.sum)),
-  );
-  yield* visitAll(samples, (sample) =>
-    add(sample.name, "summary", sample.labels, (name, labels) => summary(name, labels, sample)),
-  );
+  yield* visitAll(counters, (counter) => add(counterSeries(counter)));
+  yield* visitAll(samples, (sample) => add(summarySeries(sample)));
 
-  const names = [...families.keys()].sort();
   let text = "";
-  for (const name of names) {
-    const { type, lines } = families.get(name) as Family;
-    text += familyHeader(name, type) + [...lines.values()].join("");
+  for (const name of [...families.keys()].sort()) {
+    const { type, texts } = families.get(name) as Family;
+    text += familyHeader(name, type) + [...texts.values()].join("");
     yield;
   }
   return text;
 }
 
+function gaugeSeries(gauge: MetricGauge): Series {
+  const { name, labels } = seriesIdOf(gauge);
+  return { type: "gauge", name, labels, text: flattened(line(name, labels, gauge.value)) };
+}
+
+function counterSeries(counter: MetricAggregate): Series {
+  const { name, labels } = seriesIdOf(counter);
+  return { type: "counter", name, labels, text: line(name, labels, counter.sum) };
+}
+
+function summarySeries(sample: MetricsTotals["samples"][number]): Series {
+  const { name, labels } = seriesIdOf(sample);
+  const { quantiles, sum, count } = sample;
+  const opening = labels === "" ? "{" : `${labels.slice(0, -1)},`;
+  const ranks = quantileNames.map((quantile, at) => line(name, `${opening}quantile="${quantile}"}`, quantiles[at] ?? Number.NaN));
+  const text = `${ranks.join("")}${line(`${name}_sum`, labels, sum)}${name}_count${labels} ${count}\n`;
+  return { type: "summary", name, labels, text };
+}
+
 /** The labels of each series are escaped and sorted only once. */
 const labelTexts = new WeakMap<MetricLabels, string>();
+
+function seriesIdOf({ name, labels }: MetricGauge | MetricAggregate): Pick<Series, "name" | "labels"> {
+  return { name: flatten(name), labels: labelTexts.getOrInsertComputed(labels, labelText) };
+}
 
 /** Prometheus' library for Go reports this for a limit that is not set. */
 const unlimited = 2 ** 64;
@@ -86,13 +113,6 @@ function familyHeader(name: string, type: MetricType): string {
 
 function line(name: string, labels: string, value: number): string {
   return `${name}${labels} ${goFloat(value)}\n`;
-}
-
-function summary(name: string, labels: string, sample: MetricAggregate & { readonly quantiles: readonly number[] }): string {
-  const { quantiles, sum, count } = sample;
-  const opening = labels === "" ? "{" : `${labels.slice(0, -1)},`;
-  const ranks = quantileNames.map((quantile, at) => line(name, `${opening}quantile="${quantile}"}`, quantiles[at] ?? Number.NaN));
-  return `${ranks.join("")}${line(`${name}_sum`, labels, sum)}${name}_count${labels} ${count}\n`;
 }
 
 /**

@@ -28,7 +28,7 @@ export async function processUsage(): Promise<ProcessUsage> {
 
 function residentBytes(): number | undefined {
   try {
-    return process.memoryUsage().rss;
+    return process.memoryUsage.rss();
   } catch {
     // The call reads a file, and there may be no free descriptor.
     return undefined;

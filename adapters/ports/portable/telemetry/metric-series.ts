@@ -4,7 +4,7 @@
  */
 
 import type { Millis } from "../../../../core/base/types/ids.ts";
-import type { MetricAggregate, MetricLabels } from "../../../../core/ports/telemetry.ts";
+import type { MetricAggregate, MetricGauge, MetricLabels } from "../../../../core/ports/telemetry.ts";
 
 /** Quantiles are computed from this many values at most, the latest ones. */
 const recentMax = 256;
@@ -53,6 +53,10 @@ export class CounterOrSampleSeries {
     return epoch === this.#lastEpoch ? this.#aggregate(this.#last, this.#lastTouchedAt) : undefined;
   }
 
+  get isEmpty(): boolean {
+    return this.#total.count === 0;
+  }
+
   total(): MetricAggregate {
     return this.#aggregate(this.#total, this.touchedAt);
   }
@@ -96,6 +100,7 @@ export class GaugeCell {
   #value = 0;
   #lastEpoch = -1;
   #last = 0;
+  #shown: MetricGauge | undefined;
 
   constructor(key: string, name: string, labels: MetricLabels) {
     this.key = key;
@@ -114,13 +119,20 @@ export class GaugeCell {
     this.touchedAt = now;
   }
 
-  get value(): number {
-    return this.#value;
+  latest(): MetricGauge {
+    return this.#show(this.#value);
   }
 
-  during(epoch: number): number | undefined {
-    if (epoch === this.#epoch) return this.#value;
-    return epoch === this.#lastEpoch ? this.#last : undefined;
+  during(epoch: number): MetricGauge | undefined {
+    if (epoch === this.#epoch) return this.#show(this.#value);
+    return epoch === this.#lastEpoch ? this.#show(this.#last) : undefined;
+  }
+
+  /** Returns the same object while nothing changes, so that readers can keep its text. */
+  #show(value: number): MetricGauge {
+    if (this.#shown?.value !== value || this.#shown.name !== this.fullName)
+      this.#shown = { name: this.fullName, labels: this.labels, value };
+    return this.#shown;
   }
 }
 
@@ -148,6 +160,8 @@ class Sum {
   }
 }
 
+const sortBuffer = new Float32Array(recentMax);
+
 /** A ring buffer of values and their times. */
 class Recent {
   readonly #values = new Float32Array(recentMax);
@@ -161,7 +175,14 @@ class Recent {
   }
 
   quantiles(ranks: readonly number[], now: Millis): readonly number[] {
-    const values = this.#values.filter((_value, at) => now - (this.#times[at] as number) <= recentAge).sort();
-    return ranks.map((rank) => values[Math.max(0, Math.ceil(rank * values.length) - 1)] ?? Number.NaN);
+    let count = 0;
+    for (; count < recentMax; count++) {
+      const at = (this.#next + recentMax - 1 - count) % recentMax;
+      if (now - (this.#times[at] as number) > recentAge) break;
+      sortBuffer[count] = this.#values[at] as number;
+    }
+
+    const values = sortBuffer.subarray(0, count).sort();
+    return ranks.map((rank) => values[Math.max(0, Math.ceil(rank * count) - 1)] ?? Number.NaN);
   }
 }

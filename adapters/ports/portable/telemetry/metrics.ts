@@ -16,8 +16,6 @@ import type { EpochMillis, Millis } from "../../../../core/base/types/ids.ts";
 import type { Clock } from "../../../../core/ports/clock.ts";
 import type {
   Counter,
-  MetricAggregate,
-  MetricGauge,
   MetricLabels,
   MetricListener,
   MetricsSettings,
@@ -148,17 +146,12 @@ class MemoryMetrics implements MetricsReader {
   snapshot(): Snapshot {
     this.#turn(this.#clock.monotonic());
     const epoch = this.#last === undefined ? this.#epoch : this.#epoch - 1;
-    const gauges: MetricGauge[] = [];
-    for (const cell of this.#gauges.valuesOf("")) {
-      const value = cell.kept ? cell.during(epoch) : undefined;
-      if (value !== undefined) gauges.push({ name: cell.fullName, labels: cell.labels, value });
-    }
     return {
       at: this.#last ?? this.#epochWall,
       intervalMillis,
-      counters: this.#during(this.#counters, epoch),
-      samples: this.#during(this.#samples, epoch),
-      gauges,
+      counters: readingsDuring(this.#counters, epoch),
+      samples: readingsDuring(this.#samples, epoch),
+      gauges: readingsDuring(this.#gauges, epoch),
       seriesDropped: this.#seriesDropped,
     };
   }
@@ -168,12 +161,12 @@ class MemoryMetrics implements MetricsReader {
     if (retention <= 0) return undefined;
     const now = this.#clock.monotonic();
     const shown = (series: CounterOrSampleSeries): boolean =>
-      series.kept && series.total().count > 0 && now - series.touchedAt <= retention;
+      series.kept && !series.isEmpty && now - series.touchedAt <= retention;
     return {
       gauges: this.#gauges
         .valuesOf("")
         .filter((cell) => cell.kept && cell.isSet && now - cell.touchedAt <= retention)
-        .map((cell) => ({ name: cell.fullName, labels: cell.labels, value: cell.value })),
+        .map((cell) => cell.latest()),
       counters: this.#counters
         .valuesOf("")
         .filter(shown)
@@ -206,15 +199,6 @@ class MemoryMetrics implements MetricsReader {
     const wall = this.#clock.wall();
     this.#epochWall = begun(wall);
     this.#epochAt = now - (wall - this.#epochWall);
-  }
-
-  #during(table: OrderedMap<CounterOrSampleSeries>, epoch: number): MetricAggregate[] {
-    const found: MetricAggregate[] = [];
-    for (const series of table.values()) {
-      const aggregate = series.kept ? series.during(epoch) : undefined;
-      if (aggregate !== undefined) found.push(aggregate);
-    }
-    return found;
   }
 
   #series(table: OrderedMap<CounterOrSampleSeries>, name: string, labels: MetricLabels): CounterOrSampleSeries {
@@ -273,6 +257,18 @@ class MemoryMetrics implements MetricsReader {
       }
     }
   }
+}
+
+function readingsDuring<Reading>(
+  table: OrderedMap<{ readonly kept: boolean; during(epoch: number): Reading | undefined }>,
+  epoch: number,
+): Reading[] {
+  const found: Reading[] = [];
+  for (const series of table.valuesOf("")) {
+    const reading = series.kept ? series.during(epoch) : undefined;
+    if (reading !== undefined) found.push(reading);
+  }
+  return found;
 }
 
 /** The code fixes the values of these labels, so their series are few. */
