@@ -187,11 +187,11 @@ function rank(unit: number): number {
   return unit < 0xe000 ? unit + 0x2000 : unit - 0x800;
 }
 
+const beyondAscii = /[\u0080-\uffff]/;
+
 /** Returns the UTF-8 bytes of a text as a string with one character for each byte. */
 export function utf8BinaryString(value: string): string {
-  for (let at = 0; at < value.length; at++)
-    if (value.charCodeAt(at) > 127) return Array.from(utf8(value), (byte) => String.fromCharCode(byte)).join("");
-  return value;
+  return beyondAscii.test(value) ? Array.from(utf8(value), (byte) => String.fromCharCode(byte)).join("") : value;
 }
 
 /** For text that is kept: a slice of a request would keep all of that request in memory. */

@@ -297,9 +297,12 @@ export function nodeMetaTxtRecords(owner: OwnerName, ttl: number, texts: readonl
   return texts.map((data) => ({ kind: "data", owner, ttl, type: recordTypes.TXT, data }));
 }
 
+/** Each SRV answer has the metadata of its node, which rarely change with the service. */
+const encodedMeta = new WeakMap<NodeRecord, readonly Bytes[]>();
+
 /** The contents of the TXT records for a node's metadata. */
-export function encodeNodeMetaTxt(node: NodeRecord): Bytes[] {
-  return metaTexts(node.meta ?? {}).map((text) => encodeTxt([text]));
+export function encodeNodeMetaTxt(node: NodeRecord): readonly Bytes[] {
+  return encodedMeta.getOrInsertComputed(node, ({ meta = {} }) => metaTexts(meta).map((text) => encodeTxt([text])));
 }
 
 /** The weight for the worst status among the checks of the service and of its node. */

@@ -73,7 +73,7 @@ export interface Reply extends Sections {
 export function encodeReplyToFit(query: DnsQuery, flags: number, reply: Reply, transport: Transport, rules: SizeRules): Bytes {
   const countMax = reply.anyFew ? answersMax(query, transport, rules) : Number.POSITIVE_INFINITY;
   const cutByCount = reply.more || reply.answers.length > countMax;
-  const whole: Sections = reply.answers.length > countMax ? cut(reply, countMax, reply.authorities) : reply;
+  const whole: Sections = reply.answers.length > countMax ? cutterOf(reply, reply.authorities)(countMax) : reply;
   const truncated = rules.enableTruncate || !reply.anyFew ? flags | flagTruncated : flags;
   const wholeFlags = cutByCount ? truncated : flags;
   // If the client stated no size, software between it and us may decode the answer and send it on
@@ -125,14 +125,15 @@ function write(query: DnsQuery, flags: number, sections: Sections, rules: SizeRu
  * length grows with it.
  */
 function mostAnswers(sections: Sections, fits: (candidate: Sections) => boolean): Sections {
+  const cut = cutterOf(sections, []);
   let fitting = Math.min(1, sections.answers.length);
   let tooMany = sections.answers.length + 1;
   while (tooMany - fitting > 1) {
     const middle = (fitting + tooMany) >> 1;
-    if (fits(cut(sections, middle, []))) fitting = middle;
+    if (fits(cut(middle))) fitting = middle;
     else tooMany = middle;
   }
-  return cut(sections, fitting, []);
+  return cut(fitting);
 }
 
 function mostAdditionals(sections: Sections, fits: (candidate: Sections) => boolean): Sections {
@@ -148,27 +149,33 @@ function mostAdditionals(sections: Sections, fits: (candidate: Sections) => bool
 }
 
 /**
- * Keeps the first `count` answers. Of the additional records it keeps the first for each SRV
- * target, and those that its aliases lead to.
+ * Returns a function that keeps the first `count` answers. Of the additional records it keeps the
+ * first for each SRV target, and those that its aliases lead to.
  */
-function cut(sections: Sections, count: number, authorities: readonly DnsRecord[]): Sections {
-  const answers = sections.answers.slice(0, count);
-  if (sections.additionals.length === 0) return { answers, authorities, additionals: [] };
+function cutterOf(sections: Sections, authorities: readonly DnsRecord[]): (count: number) => Sections {
   const byOwner = new Map<string, DnsRecord>();
   for (const record of sections.additionals) {
     const owner = record.owner?.toLowerCase();
     if (owner !== undefined && !byOwner.has(owner)) byOwner.set(owner, record);
   }
+
   const additionals: DnsRecord[] = [];
-  const resolved = new Set<string>();
-  for (const answer of answers) {
+  /** By the number of answers, how many of `additionals` belong to them. */
+  const additionalCounts = [0];
+  for (const answer of sections.answers) {
     let target = answer.kind === "srv" ? answer.target.toLowerCase() : undefined;
-    while (target !== undefined && !resolved.has(target)) {
-      resolved.add(target);
+    while (target !== undefined) {
       const record = byOwner.get(target);
+      byOwner.delete(target);
       if (record !== undefined) additionals.push(record);
       target = record?.kind === "name" && record.type === recordTypes.CNAME ? record.target.toLowerCase() : undefined;
     }
+    additionalCounts.push(additionals.length);
   }
-  return { answers, authorities, additionals };
+
+  return (count) => ({
+    answers: sections.answers.slice(0, count),
+    authorities,
+    additionals: additionals.slice(0, additionalCounts[count]),
+  });
 }
