@@ -4,15 +4,15 @@
 
 import type { Cancel } from "../../../core/base/types/cancel.ts";
 import type { Millis } from "../../../core/base/types/ids.ts";
-import { sortByBytes } from "../../../core/formats/go/json-write.ts";
+import { flattened, sortByBytes } from "../../../core/formats/go/json-write.ts";
 import { untilPermissionsChange } from "../../../core/interfaces/api/acl.ts";
-import type { LocalApi } from "../../../core/interfaces/api/local.ts";
+import type { LocalApi, LocalCheck } from "../../../core/interfaces/api/local.ts";
 import { effectiveWait } from "../../../core/interfaces/api/store.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import { turnAfterWait } from "../../../core/scheduling/limits/scheduler.ts";
 import { inTurns } from "../../../core/scheduling/limits/turns.ts";
 import type { Caller } from "../../../core/state/acl/acl.ts";
-import type { CheckRecord } from "../../../core/state/catalog/model/records.ts";
+import type { CheckRecord, ServiceFields } from "../../../core/state/catalog/model/records.ts";
 import { aclFilteredHeaders, callerOf, canReadCheck } from "../access.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest, Route } from "../extension.ts";
@@ -35,15 +35,20 @@ export function localServiceCheckReadRoutes(context: ApiContext): readonly Route
   ];
 }
 
+/** The JSON of each service and check that was listed. A change replaces the object. */
+const serviceTexts = new WeakMap<ServiceFields, string>();
+const checkTexts = new WeakMap<LocalCheck["check"], string>();
+
 function services(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   const { agent } = context;
   refuseNamespace(request);
   const keep = serviceFilter(request.query.get("filter"));
+  const write = (fields: ServiceFields): string => flattened(agentServiceJson(fields, { datacenter: agent.config.datacenter }));
   return listReply(context, request, {
     entries: agent.local.services,
     isVisible: ({ authorizer }, entry) => authorizer.allows("service", "read", entry.service.service),
     keep: ({ service: fields }) => keep?.(fields) ?? true,
-    write: ([, entry]) => agentServiceJson(entry.service, { datacenter: agent.config.datacenter }),
+    write: ([, entry]) => serviceTexts.getOrInsertComputed(entry.service, write),
   });
 }
 
@@ -80,11 +85,12 @@ function checks(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
   refuseNamespace(request);
   const keep = checkFilter(request.query.get("filter"));
   const node = agent.config.nodeName;
+  const write = (check: LocalCheck["check"]): string => flattened(checkJson({ node, createIndex: 0, modifyIndex: 0, ...check }));
   return listReply(context, request, {
     entries: agent.local.checks,
     isVisible: (caller, { check }) => canReadCheck(agent, caller, check.checkId),
     keep: ({ check }) => keep?.({ ...check, node, createIndex: 0, modifyIndex: 0 } satisfies CheckRecord) ?? true,
-    write: ([, { check }]) => checkJson({ node, createIndex: 0, modifyIndex: 0, ...check }),
+    write: ([, { check }]) => checkTexts.getOrInsertComputed(check, write),
   });
 }
 
@@ -102,7 +108,10 @@ async function listReply<Entry>(
   { entries, isVisible, keep, write }: Listing<Entry>,
 ): Promise<HttpReply> {
   const caller = await callerOf(agent, request);
-  const visible = sorted(entries).filter(([, entry]) => isVisible(caller, entry));
+  const { authorizer } = caller;
+  const seesAll = authorizer.allowsAll("service", "read") && authorizer.allowsAll("node", "read");
+  const all = sorted(entries);
+  const visible = seesAll ? all : all.filter(([, entry]) => isVisible(caller, entry));
   const headers = [...jsonHeaders, ...aclFilteredHeaders(caller, visible.length < entries.size)];
   const shown = (function* () {
     for (const entry of visible) yield keep(entry[1]) ? entry : undefined;

@@ -2,7 +2,7 @@
 
 import type { Cancel } from "../../../core/base/types/cancel.ts";
 import type { Millis } from "../../../core/base/types/ids.ts";
-import { jsonArray } from "../../../core/formats/go/json-write.ts";
+import { flattened, jsonArray } from "../../../core/formats/go/json-write.ts";
 import { parseUint64 } from "../../../core/formats/go/numbers.ts";
 import { untilPermissionsChange } from "../../../core/interfaces/api/acl.ts";
 import type { UserEvent } from "../../../core/interfaces/api/events.ts";
@@ -75,7 +75,14 @@ async function list(context: ApiContext, request: HttpRequest): Promise<HttpRepl
   const isFiltered = name === "" && events.length < named().length;
   const index = indexOf(events);
   const headers = ["X-Consul-Index", String(index === 0n ? 1n : index), ...aclFilteredHeaders(caller, isFiltered)];
-  return jsonReply(jsonArray(events, eventJson), isPretty(request, agent), 200, headers);
+  return jsonReply(jsonArray(events, listedEventJson), isPretty(request, agent), 200, headers);
+}
+
+/** Each new event makes its watchers read all the earlier ones again. */
+const eventTexts = new WeakMap<UserEvent, string>();
+
+function listedEventJson(event: UserEvent): string {
+  return eventTexts.getOrInsertComputed(event, () => flattened(eventJson(event)));
 }
 
 /** 0 if the request does not block. */
