@@ -1,10 +1,11 @@
-/** `Certificates` that load their library at the first use, because few processes need it. */
+/** `Certificates` that load their code at the first use, because few processes need it. */
 import type { Certificates } from "../../../../core/ports/certificates.ts";
 
+let loaded: Certificates | undefined;
+
 async function load(): Promise<Certificates> {
-  // The library refuses to load without this polyfill, and bundlers reorder static imports.
-  await import("reflect-metadata/lite");
-  return (await import("./x509.ts")).x509;
+  loaded ??= (await import("./x509.ts")).x509;
+  return loaded;
 }
 
 export const certificates: Certificates = {
