@@ -50,10 +50,23 @@ const punctuation: Readonly<Record<string, HclTokenKind>> = {
  */
 const end = "";
 
+/** The patterns for `#skip`. None of them matches a line break or a null character. */
+const identifierParts = /[\p{L}\p{Nd}_.-]*/uy;
+const heredocWordParts = /[\p{L}\p{Nd}_]*/uy;
+const digits = /[0-9]*/y;
+const hexDigits = /[0-9a-fA-F]*/y;
+const plainStringParts = /[^"$\\{}\n\0]*/y;
+
+const letter = /^[\p{L}_]$/u;
+const surrogate = /[\ud800-\udfff]/;
+const codeUnitMax = 0xffff;
+
 export class HclScanner {
   /** The first error that the scanner found. The parser reports it in preference to its own. */
   error: HclScanError | undefined;
-  readonly #characters: readonly string[];
+  readonly #text: string;
+  /** Without surrogates, each UTF-16 unit is one column. */
+  readonly #hasSurrogates: boolean;
   readonly #dropsSilently: boolean;
   #at = 0;
   #line = 1;
@@ -63,7 +76,8 @@ export class HclScanner {
   /** See `parseHclFile` for `dropsSilently`. */
   constructor(text: string, dropsSilently: boolean) {
     this.#dropsSilently = dropsSilently;
-    this.#characters = Array.from(text);
+    this.#text = text;
+    this.#hasSurrogates = surrogate.test(text);
   }
 
   /**
@@ -74,22 +88,22 @@ export class HclScanner {
     for (;;) {
       let character = this.#next();
       while (character === " " || character === "\t" || character === "\n" || character === "\r") character = this.#next();
-      const start = character === end ? this.#at : this.#at - 1;
-      const position = this.#position();
+      const start = this.#at - character.length;
+      const { line, column } = this.#position();
       if (character === "#" || character === "/") {
         this.#comment(character);
         continue;
       }
       const kind = this.#token(character);
-      const text = this.#characters.slice(start, this.#at).join("");
-      return { kind: kind === "IDENT" && (text === "true" || text === "false") ? "BOOL" : kind, text, ...position };
+      const text = this.#text.slice(start, this.#at);
+      return { kind: kind === "IDENT" && (text === "true" || text === "false") ? "BOOL" : kind, text, line, column };
     }
   }
 
   #token(character: string): HclTokenKind {
     if (character === end) return "EOF";
-    if (isLetter(character)) {
-      this.#while(isIdentifierPart);
+    if (letter.test(character)) {
+      this.#skip(identifierParts);
       this.#passEnd();
       return "IDENT";
     }
@@ -100,7 +114,7 @@ export class HclScanner {
         return "STRING";
       case ".":
         if (!isDigit(this.#peek())) return "PERIOD";
-        this.#while(isDigit);
+        this.#skip(digits);
         this.#exponent();
         return "FLOAT";
       case "<":
@@ -120,21 +134,21 @@ export class HclScanner {
     if (first === "0") {
       if (this.#peek() === "x" || this.#peek() === "X") {
         this.#next();
-        if (this.#while(isHexDigit) === 0) this.#complainAbove("illegal hexadecimal number");
+        if (this.#skip(hexDigits) === 0) this.#complainAbove("illegal hexadecimal number");
         else this.#passEnd();
         return "NUMBER";
       }
       const from = this.#at;
-      this.#while(isDigit);
+      this.#skip(digits);
       // As in Consul, the first digit after the zero is not checked here: "08" is a token, and
       // fails later when it is converted to a number.
-      const octal = !this.#characters.slice(from + 1, this.#at).some((digit) => digit > "7");
+      const octal = !/[89]/.test(this.#text.slice(from + 1, this.#at));
       this.#passEnd();
       const kind = this.#fraction();
       if (kind === "NUMBER" && !octal) this.#complainAbove("illegal octal number");
       return kind;
     }
-    this.#while(isDigit);
+    this.#skip(digits);
     this.#passEnd();
     this.#passEnd();
     return this.#fraction();
@@ -144,7 +158,7 @@ export class HclScanner {
   #fraction(): HclTokenKind {
     if (this.#peek() === ".") {
       this.#next();
-      this.#while(isDigit);
+      this.#skip(digits);
       this.#exponent();
       return "FLOAT";
     }
@@ -155,7 +169,7 @@ export class HclScanner {
     if (this.#peek() !== "e" && this.#peek() !== "E") return false;
     this.#next();
     if (this.#peek() === "-" || this.#peek() === "+") this.#next();
-    this.#while(isDigit);
+    this.#skip(digits);
     return true;
   }
 
@@ -163,6 +177,7 @@ export class HclScanner {
   #string(): void {
     let braces = 0;
     for (;;) {
+      this.#skip(plainStringParts);
       const character = this.#next();
       if (character === end || (character === "\n" && braces === 0)) {
         this.#complain("literal not terminated");
@@ -219,8 +234,8 @@ export class HclScanner {
     }
     const from = this.#at;
     if (this.#peek() === "-") this.#next();
-    this.#while(isHeredocWordPart);
-    const word = this.#characters.slice(from, this.#at).join("");
+    this.#skip(heredocWordParts);
+    const word = this.#text.slice(from, this.#at);
     const character = this.#next();
     if (character === end) {
       this.#complain("heredoc not terminated");
@@ -243,7 +258,7 @@ export class HclScanner {
         return;
       }
       if (next !== "\n") continue;
-      const line = this.#characters.slice(lineStart, this.#at - 1).join("");
+      const line = this.#text.slice(lineStart, this.#at - 1);
       // Consul first compares the lengths of the line and the marker, and counts the "-" of
       // `<<-WORD`. So it does not recognize the end of such a heredoc if the closing WORD is not
       // indented.
@@ -277,11 +292,16 @@ export class HclScanner {
     }
   }
 
-  /** Skips characters while `matches` is true, and returns how many it skipped. */
-  #while(matches: (character: string) => boolean): number {
+  /** Skips what the sticky `pattern` matches here, and returns the number of its characters. */
+  #skip(pattern: RegExp): number {
     const from = this.#at;
-    while (matches(this.#peek())) this.#next();
-    return this.#at - from;
+    pattern.lastIndex = from;
+    pattern.test(this.#text);
+    this.#at = pattern.lastIndex;
+
+    const skipped = this.#hasSurrogates ? Array.from(this.#text.slice(from, this.#at)).length : this.#at - from;
+    this.#column += skipped;
+    return skipped;
   }
 
   /**
@@ -289,18 +309,19 @@ export class HclScanner {
    * the column that errors report.
    */
   #passEnd(): void {
-    if (this.#at >= this.#characters.length) this.#column++;
+    if (this.#at >= this.#text.length) this.#column++;
   }
 
   #peek(): string {
-    return this.#characters[this.#at] ?? end;
+    const code = this.#text.codePointAt(this.#at);
+    if (code === undefined) return end;
+    return code > codeUnitMax ? String.fromCodePoint(code) : (this.#text[this.#at] as string);
   }
 
   #next(): string {
-    const character = this.#characters[this.#at];
+    const character = this.#peek();
     this.#column++;
-    if (character === undefined) return end;
-    this.#at++;
+    this.#at += character.length;
     if (character === "\n") {
       this.#line++;
       this.#lastLineLength = this.#column;
@@ -345,16 +366,4 @@ function isOctalDigit(character: string): boolean {
 
 function isHexDigit(character: string): boolean {
   return /^[0-9a-fA-F]$/.test(character);
-}
-
-function isLetter(character: string): boolean {
-  return /^[\p{L}_]$/u.test(character);
-}
-
-function isIdentifierPart(character: string): boolean {
-  return /^[\p{L}\p{Nd}_.-]$/u.test(character);
-}
-
-function isHeredocWordPart(character: string): boolean {
-  return /^[\p{L}\p{Nd}_]$/u.test(character);
 }

@@ -23,6 +23,9 @@ const escapes: Readonly<Record<string, string>> = {
   '"': '"',
 };
 
+/** Characters that stand for themselves. */
+const plainRun = /[^$\\\n]*/y;
+
 /**
  * Takes the text between the quotes. Everything inside `${…}` stays unchanged, including quotes and
  * backslashes.
@@ -50,8 +53,10 @@ function unquote(text: string): string | undefined {
     } else if (character === "\n") {
       return undefined;
     } else {
-      out += character;
-      at++;
+      plainRun.lastIndex = at + 1;
+      plainRun.test(text);
+      out += text.slice(at, plainRun.lastIndex);
+      at = plainRun.lastIndex;
     }
   }
   return out;

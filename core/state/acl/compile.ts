@@ -39,11 +39,12 @@ export function* compileAuthorizer(
       yield;
     }
   const indexes = {} as Indexes;
+  const byResource = Map.groupBy(merged, (rule) => rule.resource);
+  byResource.set("intention", yield* withImpliedIntentions(merged));
   for (const resource of aclResources) {
-    const own =
-      resource === "intention" ? yield* withImpliedIntentions(merged) : merged.filter((rule) => rule.resource === resource);
-    indexes[resource] = yield* RuleIndex.of(own);
-    yield;
+    const own = byResource.get(resource);
+    indexes[resource] = own === undefined ? RuleIndex.empty : yield* RuleIndex.of(own);
+    if (own !== undefined) yield;
   }
   return new MergedAuthorizer(hash.digest().toHex(), indexes, yield* RuleIndex.of(identities), defaultPolicy === "allow");
 }
@@ -78,8 +79,10 @@ export function* withImpliedIntentions(merged: readonly Rule[]): Steps<Rule[]> {
   yield* visitAll(merged, (rule) => {
     if (rule.resource === "intention") intentions.set(ruleKeyOf(rule), rule);
     if (rule.resource !== "service") return;
-    const implied: Rule = { ...rule, resource: "intention", level: rule.level === "deny" ? "deny" : "read" };
-    if (!intentions.has(ruleKeyOf(implied))) intentions.set(ruleKeyOf(implied), implied);
+    const { name, isPrefix, level } = rule;
+    const implied: Rule = { resource: "intention", name, isPrefix, level: level === "deny" ? "deny" : "read" };
+    const subject = ruleKeyOf(implied);
+    if (!intentions.has(subject)) intentions.set(subject, implied);
   });
   return yield* sortInSteps([...intentions.values()], compareRules);
 }

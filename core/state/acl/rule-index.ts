@@ -15,7 +15,7 @@ interface Prefix {
 }
 
 export class RuleIndex {
-  static readonly #empty = new RuleIndex([]);
+  static readonly empty: RuleIndex = new RuleIndex([]);
   readonly #rules: readonly Rule[];
   readonly #exact = new Map<string, Rule>();
   readonly #prefixes: Prefix[] = [];
@@ -28,7 +28,7 @@ export class RuleIndex {
 
   /** `rules` are ordered by name, as `<` compares. */
   static *of(rules: readonly Rule[]): Steps<RuleIndex> {
-    if (rules.length === 0) return RuleIndex.#empty;
+    if (rules.length === 0) return RuleIndex.empty;
     const index = new RuleIndex(rules);
     yield* visitAll(rules, (rule) => {
       if (rule.isPrefix) index.#prefixes.push({ name: rule.name, rule, parent: enclosing(index.#prefixes.at(-1), rule.name) });

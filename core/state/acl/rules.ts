@@ -66,7 +66,7 @@ export function* checkNewRules(text: string, syntax: Syntax = "current"): Steps<
         `Failed to parse ACL rules: ${formatParseError(position, `the name in ${word} ${goQuote(name)} was not encoded as UTF-8`)}`,
       );
   });
-  yield* visitAll(decoded.bodies, (body) => {
+  yield* visitAll(decoded.doubtfulBodies, (body) => {
     if (body.repeatedField !== undefined)
       refuse(`Failed to parse ACL rules: ${body.repeatedField} was already set. Each argument can only be defined once`);
     const word = body.unreadDenial();
@@ -86,8 +86,8 @@ interface IgnoredWord {
 
 /** Finds a word that servers would ignore, such as a misspelled one. Throws `rejected`. */
 export function* findIgnoredWord(text: string): Steps<IgnoredWord | undefined> {
-  const { bodies } = yield* decodeRules(text, "current");
-  for (const body of bodies) {
+  const { doubtfulBodies } = yield* decodeRules(text, "current");
+  for (const body of doubtfulBodies) {
     const ignored = body.unreadWord();
     if (ignored !== undefined) return ignored;
     yield;
@@ -156,19 +156,25 @@ export function* decodeRules(text: string, syntax: Syntax, { dropsSilently = tru
     for (const resource of unnamedResources)
       if (!isLegacy || resource === "keyring" || resource === "operator") plain.set(resource, yield* root.text(resource));
     const blocks: Block[] = [];
-    const bodies = [root];
+    // Only these bodies are kept, because a policy may have thousands.
+    const doubtfulBodies = [root];
     for (const resource of blockResources) {
       for (const word of isLegacy ? [resource] : [resource, `${resource}_prefix`]) {
-        for (const { body, ...header } of yield* root.blocks(word)) {
+        const isPrefix = isLegacy || word !== resource;
+        for (const item of root.blocks(word)) {
+          const position = item.keys[0] as HclToken;
+          const name = root.textOf(position);
+          const isNameless = item.value.kind !== "object";
+          const body = yield* root.bodyOf(item);
           const policy = yield* body.text("policy");
           const intentions = resource === "service" ? yield* body.text("intentions") : "";
-          blocks.push({ resource, word, isPrefix: isLegacy || word !== resource, ...header, policy, intentions });
-          bodies.push(body);
+          blocks.push({ resource, word, isPrefix, name, isNameless, position, policy, intentions });
+          if (body.repeatedField !== undefined || body.unreadWord() !== undefined) doubtfulBodies.push(body);
           yield;
         }
       }
     }
-    return { plain, blocks, root, bodies };
+    return { plain, blocks, root, doubtfulBodies };
   } catch (error) {
     if (!(error instanceof AgentError)) throw error;
     return refuse(`Failed to parse ACL rules: ${error.message}`);
@@ -177,16 +183,20 @@ export function* decodeRules(text: string, syntax: Syntax, { dropsSilently = tru
 
 type Unquote = (token: HclToken) => string;
 
+/** All items that begin with the same key. */
+interface Field {
+  /** Where the key is written first. */
+  readonly position: SourcePosition;
+  /** Without that key. */
+  readonly items: HclItem[];
+}
+
 /** The items between two braces. */
 class Body {
-  /** By their first key in lower case, and without that key. Reading removes them. */
-  readonly #items = new Map<string, HclItem[]>();
-  /** Where each of these keys is written first. */
-  readonly #keyPositions = new Map<string, SourcePosition>();
+  /** By their key in lower case. */
+  readonly #fields = new Map<string, Field>();
   /** The words that were looked for. */
   readonly #expected: string[] = [];
-  /** Where the value of each field that was read is. */
-  readonly #positions = new Map<string, SourcePosition>();
   readonly #unquote: Unquote;
   /** The position and name of a field that was read, and that has several values. */
   repeatedField: string | undefined;
@@ -198,11 +208,12 @@ class Body {
   static *of(items: readonly HclItem[], unquote: Unquote): Steps<Body> {
     const body = new Body(unquote);
     yield* visitAll(items, ({ keys, value }) => {
-      const field = body.#textOf(keys[0] as HclToken).toLowerCase();
-      const same = body.#items.get(field) ?? [];
-      if (same.length === 0) body.#keyPositions.set(field, keys[0] as HclToken);
-      same.push({ keys: keys.slice(1), value });
-      body.#items.set(field, same);
+      const position = keys[0] as HclToken;
+      const word = body.textOf(position).toLowerCase();
+      const item = { keys: keys.slice(1), value };
+      const field = body.#fields.get(word);
+      if (field === undefined) body.#fields.set(word, { position, items: [item] });
+      else field.items.push(item);
     });
     return body;
   }
@@ -213,68 +224,64 @@ class Body {
     const items = this.#take(field);
     if (items[1] !== undefined) this.repeatedField = formatParseError(items[1].value, field);
     for (const { keys, value } of items) {
+      if (items.length > 1) yield;
       if (value.kind !== "literal" || value.token.kind === "BOOL" || value.token.kind === "FLOAT") {
         refuse(formatParseError(keys[0] ?? startOf(value), `${field} must be a string, such as: ${field} = "read"`));
       }
-      text = this.#textOf(value.token);
-      this.#positions.set(field, value);
-      yield;
+      text = this.textOf(value.token);
     }
     return text;
   }
 
   /** Puts the position of a field that has a value in front of `problem`. */
   locate(field: string, problem: string): string {
-    return formatParseError(this.#positions.get(field) as SourcePosition, problem);
+    return formatParseError(this.#fields.get(field)?.items.at(-1)?.value, problem);
   }
 
   /** Reads both `word "name" { … }` and `word { "name" { … } }`. */
-  *blocks(word: string): Steps<(Pick<Block, "name" | "isNameless" | "position"> & { readonly body: Body })[]> {
-    const named = this.#take(word).flatMap((item) => {
+  blocks(word: string): readonly HclItem[] {
+    return this.#take(word).flatMap((item) => {
       const { keys, value } = item;
       if (keys.length > 0) return [item];
       if (value.kind === "object") return value.items;
       if (value.kind === "list" && value.nodes.length === 0) return [];
       return refuse(formatParseError(value, `${word} must be a block, such as: ${word} "name" { policy = "read" }`));
     });
-    const blocks = [];
-    for (const item of named) {
-      const position = item.keys[0] as HclToken;
-      const name = this.#textOf(position);
-      const isNameless = item.value.kind !== "object";
-      blocks.push({ name, isNameless, position, body: yield* Body.of(fieldsOf(item), this.#unquote) });
-      yield;
-    }
-    return blocks;
+  }
+
+  bodyOf(block: HclItem): Steps<Body> {
+    return Body.of(fieldsOf(block), this.#unquote);
   }
 
   unreadWord(): IgnoredWord | undefined {
-    const word = this.#items.keys().find((each) => !unsupportedResources.has(each));
-    if (word === undefined) return undefined;
-    return { word, position: this.#keyPositions.get(word) as SourcePosition, expected: this.#expected };
+    for (const [word, { position }] of this.#fields)
+      if (this.#isUnread(word)) return { word, position, expected: this.#expected };
+    return undefined;
   }
 
   /** A word that nobody has read, and that holds a "deny". */
   unreadDenial(): string | undefined {
-    for (const [word, items] of this.#items)
-      if (!unsupportedResources.has(word) && items.some(({ value }) => this.#denies(value))) return word;
+    for (const [word, { items }] of this.#fields)
+      if (this.#isUnread(word) && items.some(({ value }) => this.#denies(value))) return word;
     return undefined;
+  }
+
+  #isUnread(word: string): boolean {
+    return !this.#expected.includes(word) && !unsupportedResources.has(word);
   }
 
   /** The parser bounds the depth. */
   #denies(node: HclNode): boolean {
-    if (node.kind === "literal") return isDeny(this.#textOf(node.token));
+    if (node.kind === "literal") return isDeny(this.textOf(node.token));
     return (node.kind === "list" ? node.nodes : node.items.map(({ value }) => value)).some((inner) => this.#denies(inner));
   }
 
   #take(word: string): readonly HclItem[] {
-    const items = this.#items.get(word) ?? [];
-    this.#items.delete(word);
     this.#expected.push(word);
-    return items;
+    return this.#fields.get(word)?.items ?? [];
   }
 
-  #textOf(token: HclToken): string {
+  textOf(token: HclToken): string {
     return token.kind === "STRING" || token.kind === "HEREDOC" ? this.#unquote(token) : token.text;
   }
 }
