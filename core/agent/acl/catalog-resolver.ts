@@ -9,7 +9,7 @@ import { aclNotBootstrappedError, uncheckedTokenPrefix, unknownTokenError } from
 import { hashSecret, hiddenSecret } from "../../state/acl/secrets.ts";
 import type { Catalog } from "../../state/catalog/catalog.ts";
 import type { TokenWithRolesAndPolicies } from "../../state/catalog/model/acl-records.ts";
-import { grantTopics, type Subscription } from "../../state/catalog/tables/watch.ts";
+import { grantTopics, type Subscription, topics } from "../../state/catalog/tables/watch.ts";
 import { isPrimaryDatacenter } from "../../state/config/acl.ts";
 import { PermissionWatches } from "./caller-watches.ts";
 import { CallerFactory, type CallerFactoryOptions, hasExpired } from "./callers.ts";
@@ -17,6 +17,14 @@ import { type Resolver, reauthorizeAttemptsMax, unstablePermissionsError } from 
 import { TokenSecretCache } from "./secret-map.ts";
 
 const knownMax = 16_384;
+/** A change in these tables may affect any token. A restore changes all tables. */
+const sharedGrantTopics = [topics.acl("roles"), topics.acl("policies")];
+
+interface KnownCaller {
+  readonly caller: Caller;
+  /** The resolver's `#generation` when the caller's token was last seen in the catalog. */
+  readonly generation: number;
+}
 
 /** Says whether a server's catalog is fresh enough for a consistency, and waits until it is. */
 export interface CatalogFreshness {
@@ -27,7 +35,7 @@ export interface CatalogFreshness {
 }
 
 export interface CatalogResolverOptions extends CallerFactoryOptions {
-  readonly catalog: Pick<Catalog, "evaluate" | "watches">;
+  readonly catalog: Pick<Catalog, "evaluate" | "tokenIndex" | "watches">;
   readonly store: CatalogFreshness;
 }
 
@@ -35,10 +43,13 @@ export class CatalogResolver implements Resolver {
   readonly #options: CatalogResolverOptions;
   readonly #callers: CallerFactory;
   /** Holds only valid secrets, so guesses push nothing out. */
-  readonly #known: TokenSecretCache<Caller>;
+  readonly #known: TokenSecretCache<KnownCaller>;
   readonly #watches: PermissionWatches;
-  /** Notices a change in the middle of a batch, before any watcher is woken. */
-  #subscription: Subscription;
+  /** These notice a change in the middle of a batch, before any watcher is woken. */
+  #grants: Subscription;
+  #sharedGrants: Subscription;
+  /** Grows with each change of tokens, roles or policies that was noticed. */
+  #generation = 0;
 
   constructor(options: CatalogResolverOptions) {
     const { clock, crypto, catalog } = options;
@@ -46,7 +57,8 @@ export class CatalogResolver implements Resolver {
     this.#callers = new CallerFactory(options);
     this.#known = new TokenSecretCache(crypto, knownMax, { budget: options.cacheBudget, entryBytes: 1024, newEntriesMax: 1024 });
     this.#watches = new PermissionWatches({ clock, holds: (caller) => this.#holds(caller) });
-    this.#subscription = catalog.watches.follow(grantTopics);
+    this.#grants = catalog.watches.follow(grantTopics);
+    this.#sharedGrants = catalog.watches.follow(sharedGrantTopics);
     catalog.watches.watch(grantTopics, () => this.#watches.check());
   }
 
@@ -119,13 +131,36 @@ export class CatalogResolver implements Resolver {
 
   /** Also undefined while long rules are not compiled. */
   #find(secret: string, previous?: Caller): Caller | undefined {
-    if (this.#subscription.changed) {
-      this.#subscription.close();
-      this.#subscription = this.#options.catalog.watches.follow(grantTopics);
-      this.#known.clear();
-    }
-    const caller = this.#known.get(secret) ?? this.#load(secret, previous);
+    if (this.#grants.changed) this.#onGrantsChanged();
+    const caller = this.#recall(secret) ?? this.#load(secret, previous);
     return hasExpired(caller?.grants?.token, this.#options.clock) ? undefined : caller;
+  }
+
+  #onGrantsChanged(): void {
+    const { watches } = this.#options.catalog;
+    if (this.#sharedGrants.changed) this.#known.clear();
+    this.#generation++;
+
+    this.#grants.close();
+    this.#sharedGrants.close();
+    this.#grants = watches.follow(grantTopics);
+    this.#sharedGrants = watches.follow(sharedGrantTopics);
+  }
+
+  /** A write of one token, such as a login, does not make the others resolve again. */
+  #recall(secret: string): Caller | undefined {
+    const known = this.#known.get(secret);
+    if (known === undefined || known.generation === this.#generation) return known?.caller;
+
+    const token = known.caller.grants?.token;
+    if (token === undefined || this.#options.catalog.tokenIndex(token.id) !== token.modifyIndex) return undefined;
+    // A new object makes view.ts look at the origin of the caller's view, which may have gone.
+    return this.#remember(secret, { ...known.caller });
+  }
+
+  #remember(secret: string, caller: Caller): Caller {
+    this.#known.set(secret, { caller, generation: this.#generation });
+    return caller;
   }
 
   #grantsOf(secret: string): TokenWithRolesAndPolicies | undefined {
@@ -141,7 +176,6 @@ export class CatalogResolver implements Resolver {
     if (grants === undefined && secret !== anonymousToken.secret) return undefined;
     const caller =
       grants === undefined ? this.#callers.withoutRules(config.acl.defaultPolicy) : this.#callers.now(grants, previous);
-    if (caller !== undefined) this.#known.set(secret, caller);
-    return caller;
+    return caller && this.#remember(secret, caller);
   }
 }

@@ -133,7 +133,7 @@ export class AclStore implements StoreApi {
       const denied = this.#deniedTxn<Kind>(caller, query);
       if (denied !== undefined)
         return Promise.resolve({ meta: denied.meta, rendered: request.render(denied.result, denied.meta) });
-      const key = this.#views.of(caller).keyPrefix + request.key;
+      const key = this.#views.keyPrefixOf(caller) + request.key;
       // An unfiltered result is shared by all callers that may see all of it.
       if (request.key.length <= keyLengthMax) this.#authorizedReads.set(key, view === undefined ? request.key : key);
       const filteredRequest = view === undefined ? request : { ...this.#sharedResponses.around(request), key, view };
@@ -148,8 +148,12 @@ export class AclStore implements StoreApi {
     // A stale token lookup is safe here: the store returns a result only if its catalog meets the
     // requested consistency, and the token was read from the same catalog.
     const caller = this.#resolver.resolveNow(secretOrAnonymous(token), "stale");
-    const storeKey = caller && this.#authorizedReads.get(this.#views.of(caller).keyPrefix + key);
-    return storeKey === undefined ? undefined : this.#store.sharedNow<Rendered>(storeKey, consistency);
+    const storeKey = caller && this.#authorizedReads.get(this.#views.keyPrefixOf(caller) + key);
+    if (caller === undefined || storeKey === undefined) return undefined;
+
+    // A filtered result keeps its index only while its view knows a valid token.
+    if (storeKey !== key) this.#views.of(caller);
+    return this.#store.sharedNow<Rendered>(storeKey, consistency);
   }
 
   write(command: Command, given: WriteOptions = {}): Promise<CommandResult> {

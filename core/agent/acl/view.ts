@@ -64,6 +64,8 @@ export class FilteredCatalogs {
   readonly #options: FilteredCatalogsOptions;
   readonly #views: LruCache<string, AclFilteredCatalog>;
   readonly #ofCaller = new WeakMap<Caller, AclFilteredCatalog>();
+  /** The callers that have had the chance to become the origin of their view. */
+  readonly #offered = new WeakSet<Caller>();
   readonly #shown: Shown;
   #serial = 0;
 
@@ -82,17 +84,29 @@ export class FilteredCatalogs {
   }
 
   of(caller: Caller): AclFilteredCatalog {
-    const known = this.#ofCaller.get(caller);
-    if (known !== undefined) return known;
-    const permissions = permissionsKey(caller);
-    const view =
-      this.#views.get(permissions) ?? new AclFilteredCatalog(`#${++this.#serial}:`, caller, this.#shown, this.#options);
+    const view = this.#viewOf(caller);
+    if (this.#offered.has(caller)) return view;
+    this.#offered.add(caller);
     if (this.#versionOf(view.origin) !== view.origin.version) {
       const policies = caller.grants?.policies.map(({ id }) => ({ kind: "aclPolicy", by: "id", value: id }) as const) ?? [];
       const roles = caller.grants?.roles.map(({ id }) => ({ kind: "aclRole", by: "id", value: id }) as const) ?? [];
       view.origin.queries = [{ kind: "aclToken", id: caller.accessor }, ...policies, ...roles];
       view.origin.version = this.#versionOf(view.origin);
     }
+    return view;
+  }
+
+  /** Like `of(caller).keyPrefix`, but it does not read the caller's policies again. */
+  keyPrefixOf(caller: Caller): string {
+    return this.#viewOf(caller).keyPrefix;
+  }
+
+  #viewOf(caller: Caller): AclFilteredCatalog {
+    const known = this.#ofCaller.get(caller);
+    if (known !== undefined) return known;
+    const permissions = permissionsKey(caller);
+    const view =
+      this.#views.get(permissions) ?? new AclFilteredCatalog(`#${++this.#serial}:`, caller, this.#shown, this.#options);
     this.#ofCaller.set(caller, view);
     return this.#views.set(permissions, view);
   }

@@ -238,6 +238,11 @@ export class Catalog {
     return this.#tables.nodes.get(caseInsensitiveKey(name));
   }
 
+  /** The index at which a token was last written. Undefined if there is no such token. */
+  tokenIndex(accessor: string): LogIndex | undefined {
+    return this.#tables.acl.tokens.get(caseInsensitiveKey(accessor))?.modifyIndex;
+  }
+
   nodeWithId(id: string): NodeRecord | undefined {
     return findNodeById(this.#tables, id);
   }

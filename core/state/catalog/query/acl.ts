@@ -48,7 +48,8 @@ const topicsOf: Readonly<Record<AclQuery["kind"], readonly Topic[]>> = {
 };
 
 export function evaluateAcl(tables: Tables, query: AclQuery): Evaluation<AclQueryResults[AclQuery["kind"]]> {
-  return { ...headOf(tables, query), result: resultOf(tables, query) };
+  const { index, watchTopics, invalidationTopics } = headOf(tables, query);
+  return { index, watchTopics, invalidationTopics, result: resultOf(tables, query) };
 }
 
 function headOf(tables: Tables, query: AclQuery) {
@@ -199,8 +200,13 @@ function selects(wanted: string | undefined, links: readonly PolicyOrRoleLink[])
 
 function grantsOf(acl: AclTables, token: TokenRecord): TokenWithRolesAndPolicies {
   const roles = targets(acl.roles, token.roles).map((role) => linkedRole(acl, role));
-  const links = [token, ...roles].flatMap((holder) => holder.policies);
-  return { token: linkedToken(acl, token), roles, policies: targets(acl.policies, links) };
+  const own = targets(acl.policies, token.policies);
+  const inherited = roles.flatMap((role) => targets(acl.policies, role.policies));
+  return {
+    token: { ...token, policies: own.map(linkTo), roles: roles.map(linkTo) },
+    roles,
+    policies: inherited.length === 0 ? own : [...new Set([...own, ...inherited])],
+  };
 }
 
 function linkedToken(acl: AclTables, token: TokenRecord): TokenRecord {

@@ -1,7 +1,9 @@
 import { type CatalogFreshness, CatalogResolver } from "../../../../core/agent/acl/catalog-resolver.ts";
 import { behindLeaderError } from "../../../../core/agent/server/read-barrier.ts";
 import { AgentError, messageOf, noLeader, tooManyHeldError } from "../../../../core/base/errors/errors.ts";
+import { hashSecret } from "../../../../core/state/acl/secrets.ts";
 import type { AclConfig } from "../../../../core/state/config/acl.ts";
+import { putToken } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { crypto, Fixture } from "./fixture.ts";
 
@@ -43,6 +45,23 @@ describe("CatalogResolver", () => {
       await assert.rejects(resolverOf(new Fixture(), "allow", store).resolve("guess"), /cannot check the token/);
     });
   }
+
+  it("CatalogResolver keeps a caller while other tokens change, but not when its own token changes", () => {
+    const fixture = new Fixture();
+    fixture.grant("t", 'acl = "read"');
+    const resolver = resolverOf(fixture, "deny", { isFresh: () => true, fresh: async () => {}, hasLeader: () => true });
+    const grants = resolver.resolveNow("t")?.grants;
+    assert.ok(grants);
+
+    fixture.apply(putToken("other"));
+    assert.equal(resolver.resolveNow("t")?.grants, grants);
+
+    fixture.apply(putToken("id-t", { secret: "t", secretHash: hashSecret(crypto, "t") }));
+    assert.equal(resolver.resolveNow("t")?.authorizer.allows("acl", "read"), false);
+
+    fixture.apply({ kind: "aclDelete", table: "tokens", id: "id-t" }, putToken("id-t"));
+    assert.equal(resolver.resolveNow("t"), undefined);
+  });
 
   it("CatalogResolver catches up with the leader before it rejects a stale read's token as unknown", async () => {
     const fixture = new Fixture();
