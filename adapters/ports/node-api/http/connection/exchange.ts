@@ -157,7 +157,7 @@ export class Exchange implements BodyFlowControl, TimeoutTarget {
           stream.cancel,
         );
     }
-    const isStated = headerIn(head.lines, "content-length") !== undefined;
+    const isStated = headerIn(head, "content-length") !== undefined;
     if (isStated && framing.length !== head.contentLength) return this.destroy();
     framing.ended = true;
     body.arrived(emptyBytes);

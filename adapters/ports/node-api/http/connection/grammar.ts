@@ -41,7 +41,7 @@ export const token = /^[-!#$%&'*+.^_`|~0-9A-Za-z]+$/;
 const lineBegins = /^[-!#$%&'*+.^_`|~0-9A-Za-z]+(?: |$)/;
 const fieldValue = /^[\t\x20-\x7e\x80-\xff]*$/;
 const requestLine = /^([-!#$%&'*+.^_`|~0-9A-Za-z]+) ([\x21-\x7e\x80-\xff]+) HTTP\/(\d)\.(\d)$/;
-const aboveAscii = /[\x80-\xff]/g;
+const aboveAscii = /[\x80-\xff]/;
 const lengthValue = /^0*[0-9]{1,15}$/;
 const absolute = /^[a-z][-a-z0-9+.]*:\/\/([^/?#]*)/i;
 /** The host names that Go accepts. */
@@ -100,10 +100,13 @@ function parse(text: string): RequestHead | ParseFailure {
         read.textFlaw ??
         read.expectationFlaw(isOld));
   if (flaw !== undefined) return flaw;
+
+  const normalLines = lineEnd === "\n" ? lines.replaceAll("\n", "\r\n") : lines;
   return {
     method,
     target: target as string,
-    lines: lineEnd === "\n" ? lines.replaceAll("\n", "\r\n") : lines,
+    lines: normalLines,
+    lowerCaseLines: normalLines.toLowerCase(),
     length: text.length,
     contentLength: read.contentLength,
     chunked: read.encoding !== undefined,
@@ -119,7 +122,7 @@ function parse(text: string): RequestHead | ParseFailure {
  */
 function targetOf(method: string, sent: string): string | undefined {
   // Bytes above 127 are equivalent to their escapes, which all code that reads targets handles.
-  const target = sent.replace(aboveAscii, escaped);
+  const target = aboveAscii.test(sent) ? sent.replace(new RegExp(aboveAscii, "g"), escaped) : sent;
   if (target.startsWith("/") || (method === "OPTIONS" && target === "*")) return target;
   const [before, authority] = absolute.exec(target) ?? [];
   if (before !== undefined && authority !== undefined) {

@@ -1,13 +1,18 @@
+export interface HeaderLines {
+  /** The header lines, each with CR LF at its end. */
+  readonly lines: string;
+  /** For finding names. Each character is at the same position as in `lines`. */
+  readonly lowerCaseLines: string;
+}
+
 /** The head of a request. */
-export interface RequestHead {
+export interface RequestHead extends HeaderLines {
   readonly method: string;
   /**
    * Path and query as sent, starting with a slash. Only two requests have another target: "*" for
    * OPTIONS, and a host with its port for CONNECT.
    */
   readonly target: string;
-  /** The header lines, each with CR LF at its end. */
-  readonly lines: string;
   /** Number of bytes from the start of the request to the start of its body. */
   readonly length: number;
   /** The length of the body. 0 if it comes in chunks. */
@@ -30,13 +35,14 @@ export const headCopies = 6;
  * The value of the first header with this name, without blanks around it. `name` must be in lower
  * case. The lines stay one text, because a table of many short headers would be far larger.
  */
-export function headerIn(lines: string, name: string): string | undefined {
-  for (let at = 0; at < lines.length;) {
-    const end = lines.indexOf("\r", at);
+export function headerIn({ lines, lowerCaseLines }: HeaderLines, name: string): string | undefined {
+  let at = lowerCaseLines.indexOf(name);
+  while (at >= 0) {
     const colon = at + name.length;
-    if (colon < end && lines.charCodeAt(colon) === colonCode && nameIs(lines, at, name))
-      return trimmedSlice(lines, colon + 1, end);
-    at = end + 2;
+    const end = lines.indexOf("\r", at);
+    const beginsLine = at === 0 || lines[at - 1] === "\n";
+    if (beginsLine && lines[colon] === ":") return trimmedSlice(lines, colon + 1, end);
+    at = lowerCaseLines.indexOf(name, end);
   }
   return undefined;
 }
@@ -55,16 +61,4 @@ export function trimmedSlice(text: string, from: number, to: number): string {
 
 function isBlank(code: number): boolean {
   return code === 32 || code === 9;
-}
-
-const colonCode = 58;
-
-/**
- * Compares without regard to case. `name` consists of small letters and dashes. Setting this bit
- * turns a capital letter into a small one, and turns no other character of a header's name into any
- * of them.
- */
-function nameIs(lines: string, from: number, name: string): boolean {
-  for (let at = 0; at < name.length; at++) if ((lines.charCodeAt(from + at) | 32) !== name.charCodeAt(at)) return false;
-  return true;
 }

@@ -24,6 +24,7 @@ export class IncomingRequest implements DirectRequest {
   readonly isOld: boolean;
   /** The header lines, each with its line break. */
   readonly lines: string;
+  readonly lowerCaseLines: string;
   /** The bytes of the body if they all came with the head. */
   #body: Bytes | RequestBody;
   readonly account: Client["account"];
@@ -41,6 +42,7 @@ export class IncomingRequest implements DirectRequest {
     this.close = head.close;
     this.isOld = head.isOld;
     this.lines = head.lines;
+    this.lowerCaseLines = head.lowerCaseLines;
     this.#body = body;
   }
 
@@ -60,7 +62,7 @@ export class IncomingRequest implements DirectRequest {
   }
 
   header(name: string): string | undefined {
-    return headerIn(this.lines, name);
+    return headerIn(this, name);
   }
 
   *headers(): Iterable<[string, string]> {

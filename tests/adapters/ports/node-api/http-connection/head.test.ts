@@ -17,6 +17,7 @@ describe("request heads", () => {
       method: "PUT",
       target: "/v1/kv/a?x",
       lines: "Host: x\r\nContent-Length: 3\r\nConnection: close\r\n",
+      lowerCaseLines: "host: x\r\ncontent-length: 3\r\nconnection: close\r\n",
       length: 74,
       contentLength: 3,
       chunked: false,
@@ -86,10 +87,10 @@ describe("request heads", () => {
 
   for (const lineEnd of ["\r\n", "\n"])
     it(`headerIn finds the first header by its whole name in lines ending with ${JSON.stringify(lineEnd)}`, () => {
-      const request = ["GET / HTTP/1.1", "Host: a", "X-Token-Extra: 1", "x-TOKEN:\t 2 ", "X-Token: 3", "", ""];
-      const { lines } = accepted(request.join(lineEnd));
-      assert.equal(headerIn(lines, "x-token"), "2");
+      const request = ["GET / HTTP/1.1", "Host: a", "X-Token-Extra: x-token: 1", "x-TOKEN:\t 2 ", "X-Token: 3", "", ""];
+      const head = accepted(request.join(lineEnd));
+      assert.equal(headerIn(head, "x-token"), "2");
       for (const name of ["token", "x-taken", "x", "-x-token-extra-of-more-than-thirty"])
-        assert.equal(headerIn(lines, name), undefined);
+        assert.equal(headerIn(head, name), undefined);
     });
 });
