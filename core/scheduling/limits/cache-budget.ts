@@ -10,9 +10,18 @@ type Memory = { limits(): { readonly heap: number; readonly total: number } };
 const reservedShare = 1 / 4;
 const running = new WeakMap<Memory, Set<CacheBudget>>();
 
+interface Cache {
+  readonly bytes: number;
+  /** Drops one entry, and returns false if none can be evicted. */
+  evict(isPinned?: () => boolean): boolean;
+}
+
 export class CacheBudget {
-  /** `evict` drops one entry, and returns false if none can be evicted. */
-  readonly caches: { readonly bytes: number; evict(isPinned?: () => boolean): boolean }[] = [];
+  /** The caches that are asked for their size whenever any cache has grown. */
+  readonly caches: Cache[] = [];
+  /** The caches that keep `reportedBytes` up to date instead. An agent has dozens of them. */
+  readonly reportingCaches: Cache[] = [];
+  reportedBytes = 0;
   readonly bytesMax: number;
   /** The time of the last `readClock`, so that most hits need not read the clock. */
   now: Millis = 0;
@@ -30,7 +39,10 @@ export class CacheBudget {
   /** The approximate memory of the caches of all running agents. */
   get bytes(): number {
     let bytes = 0;
-    for (const { caches } of this.#group) for (const cache of caches) bytes += cache.bytes;
+    for (const { caches, reportedBytes } of this.#group) {
+      bytes += reportedBytes;
+      for (const cache of caches) bytes += cache.bytes;
+    }
     return bytes;
   }
 
@@ -54,7 +66,7 @@ export class CacheBudget {
   /** Evicts from the largest cache, so that a flood of one kind of entries spares the others. */
   trim(bytesMax = this.bytesMax, isPinned?: () => boolean): void {
     if (this.bytes <= bytesMax) return;
-    const caches = [...this.#group].flatMap((budget) => budget.caches);
+    const caches = [...this.#group].flatMap((budget) => [...budget.reportingCaches, ...budget.caches]);
     let pinned = 0;
     while (caches.length > 0 && this.bytes > Math.max(bytesMax, pinned + bytesMax * reservedShare))
       if (!caches.sort((left, right) => right.bytes - left.bytes)[0]?.evict(isPinned)) pinned += caches.shift()?.bytes ?? 0;

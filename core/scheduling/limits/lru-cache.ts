@@ -74,7 +74,7 @@ export class LruCache<Key extends string | number, Value> {
     this.#sizeMax = sizeMax;
     this.#options = options;
     this.#budget = options.budget;
-    options.budget?.caches.push(this);
+    options.budget?.reportingCaches.push(this);
   }
 
   get size(): number {
@@ -100,8 +100,7 @@ export class LruCache<Key extends string | number, Value> {
     const queue = isAdmitted || link.wasAdmitted ? this.#am : this.#a1in;
     if (queue !== link.queue) this.#move(link, queue);
     const bytes = entryBytes + String(key).length + valueBytes;
-    queue.bytes += bytes - link.bytes;
-    link.bytes = bytes;
+    this.#resize(link, bytes);
     link.value = value;
     this.#lastSet = key;
 
@@ -116,6 +115,7 @@ export class LruCache<Key extends string | number, Value> {
     const link = this.#links.get(key);
     if (link === undefined) return;
     if (link.queue === this.#am) this.#addToA1out(key);
+    this.#resize(link, 0);
     this.#unlink(link);
     this.#links.delete(key);
     if (key === this.#lastSet) this.#lastSet = undefined;
@@ -154,6 +154,13 @@ export class LruCache<Key extends string | number, Value> {
     this.#links.set(key, link);
     this.#append(link, queue);
     return link;
+  }
+
+  #resize(link: Link<Key, Value>, bytes: number): void {
+    const growth = bytes - link.bytes;
+    link.bytes = bytes;
+    link.queue.bytes += growth;
+    if (this.#budget !== undefined) this.#budget.reportedBytes += growth;
   }
 
   /** The newest entry stays however large it is, because its reader may come back for it. */
