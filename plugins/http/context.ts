@@ -5,7 +5,7 @@ import type { Cancel } from "../../core/base/types/cancel.ts";
 import { type JsonListEncoding, type JsonTextParts, jsonArrayPieces } from "../../core/formats/go/json-write.ts";
 import type { AgentApi } from "../../core/interfaces/api/agent.ts";
 import { stalenessOf } from "../../core/interfaces/api/cache.ts";
-import type { BlockingOptions, Consistency, ReadMeta, ReadOptions } from "../../core/interfaces/api/store.ts";
+import type { BlockingOptions, Consistency, ReadMeta, ReadOptions, SharedRead } from "../../core/interfaces/api/store.ts";
 import { readCacheKey } from "../../core/interfaces/operations/read-key.ts";
 import type { InternalContext } from "../../core/interfaces/plugin/plugin.ts";
 import type { Clock } from "../../core/ports/clock.ts";
@@ -170,10 +170,11 @@ function sharedRead<Kind extends QueryKind>(
   const shown = options.showConsistency ? effectiveConsistency(said) : undefined;
   // The caller's own options are left out, because this read is kept for later requests. For the
   // same reason, no closure here may refer to `options` or `request`.
-  const { cancel: _, token: _token, source: _source, ...where } = options.parameters.options;
-  const { maxStale } = options.parameters;
-  const readOptions: ReadOptions = { ...where, consistency, ...(maxStale > 0 && !isCached && { maxStale }) };
-  const { query, layout = "", render, list, parts, renderLong, errorsCarryIndex } = options;
+  const { maxStale, options: given } = options.parameters;
+  let readOptions: ReadOptions = { consistency };
+  if (given.datacenter !== undefined) readOptions = { ...readOptions, datacenter: given.datacenter };
+  if (maxStale > 0 && !isCached) readOptions = { ...readOptions, maxStale };
+  const { query, layout = "", render, list, errorsCarryIndex } = options;
   const encoding = list as JsonListEncoding<ResultItemOf<Kind>>;
   const route = request.path.slice(0, request.path.length - request.rest.length);
   const onError = (error: unknown): HttpReply => errorReply(error, errorsCarryIndex ? errorMetaHeaders : []);
@@ -188,15 +189,27 @@ function sharedRead<Kind extends QueryKind>(
       key: readCacheKey(query, readOptions, ["http", route, layout, shown ?? "", pretty]),
       query,
       options: readOptions,
-      ...(isCached && { isNegative: (reply) => (reply as RenderedReply).body.length <= "null\n".length }),
+      isNegative: isCached ? isEmptyReply : undefined,
       render(result, meta) {
         if (render !== undefined) return render(result, meta, pretty, shown);
         const items = result as readonly ResultItemOf<Kind>[];
         return buildRenderedReply(200, finish(encodeJsonListInSteps(items, encoding, pretty)), meta, shown);
       },
-      ...(renderLong && { renderLong: (items, meta) => renderLong(items, meta, pretty, shown) }),
-      ...(parts && { renderLong: (items, meta) => renderObjectReply(items, meta, parts, { pretty, consistency: shown }) }),
-      ...(list && { renderLong: (items, meta) => renderListReplyUnlessLarge(items, meta, list, { pretty, consistency: shown }) }),
+      renderLong: longRendererOf(options, pretty, shown),
     },
   );
+}
+
+function isEmptyReply(reply: object): boolean {
+  return (reply as RenderedReply).body.length <= "null\n".length;
+}
+
+function longRendererOf<Kind extends QueryKind>(
+  { list, parts, renderLong }: SharedFields<Kind>,
+  pretty: boolean,
+  consistency: string | undefined,
+): SharedRead<Kind, RenderedReply>["renderLong"] {
+  if (list !== undefined) return (items, meta) => renderListReplyUnlessLarge(items, meta, list, { pretty, consistency });
+  if (parts !== undefined) return (items, meta) => renderObjectReply(items, meta, parts, { pretty, consistency });
+  return renderLong && ((items, meta) => renderLong(items, meta, pretty, consistency));
 }

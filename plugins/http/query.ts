@@ -161,6 +161,7 @@ export function refuseNamespace(request: HttpRequest): void {
   for (const { header, parameters, why } of otherParts) {
     if (header !== undefined && !isDefault(request.header(header.toLowerCase())))
       throw new HttpError(400, `Bad request: Invalid header: "${header}" - ${why}`);
+    if (request.query.size === 0) continue;
     for (const parameter of parameters)
       if (!isDefault(request.query.get(parameter)))
         throw new HttpError(400, `Bad request: Invalid query parameter: "${parameter}" - ${why}`);

@@ -227,10 +227,14 @@ export class ServerStore implements StoreApi {
   }
 
   /** Waits for the prerequisites of a query, and then until the catalog is fresh enough. */
-  async #prepareRead(query: Query, consistency: Consistency, ends: CancelMode): Promise<void> {
+  #prepareRead(query: Query, consistency: Consistency, ends: CancelMode): Promise<void> {
+    const reach = (): Promise<void> => this.#readBarrier.reach(consistency, ends);
+    return this.#blocks(query) ? this.#meetPrerequisites(query, ends).then(reach) : reach();
+  }
+
+  async #meetPrerequisites(query: Query, ends: CancelMode): Promise<void> {
     for (const prerequisite of this.#prerequisites)
       if (prerequisite.blocks(query)) await prerequisite.prepare().finally(() => turnAfterWait(this.#options.clock, ends));
-    await this.#readBarrier.reach(consistency, ends);
   }
 
   readonly #blocks = (query: Query): boolean => {

@@ -95,9 +95,10 @@ export const allowUnknownFields = (inner: GoType): GoType => ({ kind: "custom", 
 export const disallowUnknownFields = (inner: GoType): GoType => ({ kind: "custom", inner, unknownFields: "refuse" });
 
 interface Context {
-  /** The struct whose field is being decoded, and the names of the fields down to it. */
+  /** The struct whose field is being decoded, the field, and the field that holds the struct. */
   readonly structName: string;
-  readonly path: string;
+  readonly name: string;
+  readonly outer: Context | undefined;
 }
 
 interface Rules {
@@ -151,11 +152,11 @@ function decodeStruct(
       if (rules.unknownFields === "refuse") refuseUnlessLater(type.later, key, value);
       continue;
     }
-    const path = context === undefined ? name : `${context.path}.${name}`;
-    const decoded = decodeValue(type.fields[name] as GoType, value, { structName: type.name, path }, rules);
+    const fieldType = type.fields[name] as GoType;
+    const decoded = decodeValue(fieldType, value, { structName: type.name, name, outer: context }, rules);
     // A repeated key replaces what an earlier one gave; `null` empties a reference and leaves a
     // plain value alone.
-    if (decoded !== undefined || isReference(type.fields[name] as GoType)) fields[name] = decoded === undefined ? null : decoded;
+    if (decoded !== undefined || isReference(fieldType)) fields[name] = decoded === undefined ? null : decoded;
   }
   return fields;
 }
@@ -313,11 +314,15 @@ class TypeMismatch extends JsonError {
     super(
       context === undefined
         ? `json: cannot unmarshal ${value} into Go value of type ${goType}`
-        : `json: cannot unmarshal ${value} into Go struct field ${shortName(context.structName)}.${context.path} of type ${goType}`,
+        : `json: cannot unmarshal ${value} into Go struct field ${shortName(context.structName)}.${pathOf(context)} of type ${goType}`,
     );
     this.value = value;
     this.goType = goType;
   }
+}
+
+function pathOf({ name, outer }: Context): string {
+  return outer === undefined ? name : `${pathOf(outer)}.${name}`;
 }
 
 /** The type's name without its package; a struct without a name has none. */

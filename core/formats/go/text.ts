@@ -125,5 +125,5 @@ function escapeAt(body: string, at: number): { readonly bytes: Iterable<number>;
 
 /** Half a surrogate pair becomes U+FFFD, as it would in UTF-8. */
 export function toWellFormed(text: string): string {
-  return text.replace(/\p{Surrogate}/gu, "\ufffd");
+  return text.toWellFormed();
 }

@@ -32,8 +32,6 @@ const int64Max = 2 ** 63;
 const nanosecondsPerMilli = 1e6;
 /** This limit also stops the traversal of a cyclic value. */
 const jsonDepthMax = 64;
-/** UTF-8 cannot represent half of a surrogate pair, so such a string would change in the log. */
-const loneSurrogate = /\p{Surrogate}/u;
 
 export const violation = (message: string): Violation => ({ path: [], message });
 const within = (key: string | number, { path, message }: Violation): Violation => ({ path: [key, ...path], message });
@@ -210,7 +208,8 @@ function isPlainObject(value: unknown): value is AnyRecord {
 
 function validateString(value: unknown): Violation | undefined {
   if (typeof value !== "string") return violation("must be a string");
-  return loneSurrogate.test(value) ? violation("must be well-formed Unicode") : undefined;
+  // UTF-8 cannot represent half of a surrogate pair, so such a string would change in the log.
+  return value.isWellFormed() ? undefined : violation("must be well-formed Unicode");
 }
 
 function validateJson(value: unknown, levelsLeft: number): Violation | undefined {
@@ -237,7 +236,7 @@ function validateItems(
 
 function validateMembers(members: AnyRecord, validate: Validator): Violation | undefined {
   for (const key of Object.keys(members)) {
-    if (loneSurrogate.test(key)) return violation("must have keys that are well-formed Unicode");
+    if (!key.isWellFormed()) return violation("must have keys that are well-formed Unicode");
 
     const found = validate(members[key]);
     if (found !== undefined) return within(key, found);

@@ -189,10 +189,9 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
    * after every few kilobytes and at every undefined item, so that other work can go on. `meta` may
    * be called only after the last item. Without this function, `render` renders long lists, too.
    */
-  readonly renderLong?: (
-    items: Iterable<ResultItemOf<Kind> | undefined>,
-    meta: () => ReadMeta,
-  ) => Generator<undefined, Rendered, undefined>;
+  readonly renderLong?:
+    | ((items: Iterable<ResultItemOf<Kind> | undefined>, meta: () => ReadMeta) => Generator<undefined, Rendered, undefined>)
+    | undefined;
   /** Only `readAsStream` sets this. Such a read is not shared, and never blocks. */
   readonly stream?: StreamOptions<ResultItemOf<Kind>>;
 }

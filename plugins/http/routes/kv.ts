@@ -1,7 +1,7 @@
 /** /v1/kv/: the key-value store. */
 
 import { type Bytes, emptyBytes } from "../../../core/base/bytes.ts";
-import { AgentError } from "../../../core/base/errors/errors.ts";
+import { AgentError, hasErrorCode, messageOf } from "../../../core/base/errors/errors.ts";
 import { jsonArray, jsonString, jsonStrings } from "../../../core/formats/go/json-write.ts";
 import { parseUint64 } from "../../../core/formats/go/numbers.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
@@ -128,12 +128,21 @@ function keys(context: ApiContext, request: HttpRequest, parameters: ReadParamet
 }
 
 async function put(context: ApiContext, request: HttpRequest): Promise<HttpReply> {
+  const { config } = context.agent;
   const key = requirePathSuffix(request, missingKey);
-  refuseUnprintableName(request, context.agent.config);
+  refuseUnprintableName(request, config);
   refuseConflicts(request.query, [request.query.has("cas"), request.query.has("acquire"), request.query.has("release")]);
   const change = kvChange(request.query);
-  const value = await kvBody(context, request);
-  return applyKv(context, request, kvOp(key, change, value));
+
+  let value: Bytes;
+  try {
+    value = await request.body(config.limits.kvMaxValueSize);
+  } catch (error) {
+    if (!hasErrorCode(error, "too-large")) throw error;
+    logTooLarge(context, request, "limits.kv_max_value_size");
+    throw new HttpError(413, `${messageOf(error)} See https://www.consul.io/docs/agent/options.html#kv_max_value_size.`);
+  }
+  return await applyKv(context, request, kvOp(key, change, value));
 }
 
 /** The parameters of a PUT. */
@@ -158,19 +167,6 @@ function kvOp(key: string, change: KvChange, value: Bytes): KvOp {
       return { op: "cas", key, value, flags: change.flags, index: change.index };
     default:
       return { op: change.op, key, value, flags: change.flags, session: change.session };
-  }
-}
-
-async function kvBody(context: ApiContext, request: HttpRequest): Promise<Bytes> {
-  const { kvMaxValueSize } = context.agent.config.limits;
-  try {
-    return await request.body(kvMaxValueSize);
-  } catch (error) {
-    if (error instanceof AgentError && error.code === "too-large") {
-      logTooLarge(context, request, "limits.kv_max_value_size");
-      throw new HttpError(413, `${error.message} See https://www.consul.io/docs/agent/options.html#kv_max_value_size.`);
-    }
-    throw error;
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
-import { AgentError } from "../../../../core/base/errors/errors.ts";
+import { AgentError, closedLocallyError } from "../../../../core/base/errors/errors.ts";
 import type { EpochMillis, Millis } from "../../../../core/base/types/ids.ts";
 import { type Clock, pauseAwareClock } from "../../../../core/ports/clock.ts";
 import type { ByteStream, PeerCertificate, Tls, TlsOptions } from "../../../../core/ports/streams.ts";
@@ -226,7 +226,7 @@ function duplexOver(stream: ByteStream, above: () => TLSSocket | undefined): Dup
       stream.closeWrite().then(() => done(), done);
     },
     destroy(error, done) {
-      stream.abort(error ?? new AgentError("closed", { message: "use of closed network connection" }));
+      stream.abort(error ?? closedLocallyError);
       done(error);
     },
   });

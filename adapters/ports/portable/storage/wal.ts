@@ -241,10 +241,7 @@ class Copies {
 }
 
 function headerCheck(bytes: Bytes, at: number, salt: Bytes): number {
-  const covered = new Uint8Array(24 + saltBytes);
-  covered.set(bytes.subarray(at, at + 24));
-  covered.set(salt, 24);
-  return crc32(covered);
+  return crc32(salt, crc32(bytes.subarray(at, at + 24)));
 }
 
 function isSectorSize(bytes: number): boolean {

@@ -1,6 +1,8 @@
 /** UUIDs, read and refused exactly as by the two UUID libraries that Consul uses. */
 import { utf8 } from "../../../base/bytes.ts";
 
+const wellFormedUuid = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
+
 /**
  * A UUID as a key: its hex digits without hyphens, so that keys have the same order and prefixes as
  * the bytes of the UUIDs.
@@ -14,6 +16,7 @@ export function idKey(id: string): string {
  * when it accepts it.
  */
 export function validateLookupId(id: string): string | undefined {
+  if (wellFormedUuid.test(id)) return undefined;
   if (utf8(id).length !== 36) return "UUID must be 36 characters";
   return validateHex(id);
 }
@@ -32,6 +35,7 @@ export function idPrefixKey(prefix: string): string | undefined {
 
 /** Why `id` is not a well-formed UUID (go-uuid, ParseUUID); undefined when it is. */
 export function validateUuid(id: string): string | undefined {
+  if (wellFormedUuid.test(id)) return undefined;
   if (utf8(id).length !== 36) return "uuid string is wrong length";
   for (const at of [8, 13, 18, 23]) if (id[at] !== "-") return "uuid is improperly formatted";
   const digits = id.slice(0, 8) + id.slice(9, 13) + id.slice(14, 18) + id.slice(19, 23) + id.slice(24);

@@ -190,6 +190,9 @@ export function caseInsensitiveKey(first: string, second?: string, ...more: read
   return more.length === 0 ? key : [key, ...more.map(folded)].join("\0");
 }
 
+/** Everything that `escaped` or `foldCase` may change. */
+const needsFolding = /[\x00\x01A-Z\u0080-\uffff]/;
+
 function folded(part: string): string {
-  return foldCase(escaped(part));
+  return needsFolding.test(part) ? foldCase(escaped(part)) : part;
 }
