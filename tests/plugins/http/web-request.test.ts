@@ -8,7 +8,8 @@ const noBody = async () => new Uint8Array(0);
 const { signal } = new AbortController();
 
 function incomingRequest(host: string, isSecure: boolean): IncomingRequest {
-  const head = { method: "GET", target: "/v1/a?b", lines: `Host: ${host}\r\n` };
+  const lines = `Host: ${host}\r\n`;
+  const head = { method: "GET", target: "/v1/a?b", lines, lowerCaseLines: lines.toLowerCase() };
   return new IncomingRequest(head as never, { isSecure } as never, new Uint8Array(0));
 }
 
