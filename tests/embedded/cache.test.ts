@@ -91,6 +91,32 @@ describe("the cache of a client agent", () => {
     await waitFor(fetched, (said) => String(said).includes("ACL not found"));
   });
 
+  it("a client agent encodes a changed list of instances only when ?cached reads it", async () => {
+    await using fixture = await start({});
+    const { client, register, get } = fixture;
+    const encoded: string[] = [];
+    const query = { kind: "checkedInstances", service: "web", passingOnly: false } as const;
+    const read = () =>
+      client.api.cache.readShared<"checkedInstances", { readonly bytes: number }>({
+        key: "addresses",
+        query,
+        options: { consistency: "stale" },
+        render: ([instance]) => ({ bytes: encoded.push(instance?.node.address ?? "") }),
+      });
+    await read();
+    // The second round of the cache's watch blocks, and so starts the view.
+    let { index } = await get(health);
+    for (const address of ["10.0.0.2", "10.0.0.3"]) {
+      await register(address);
+      ({ index } = await get(`${health}&index=${index}`));
+    }
+
+    const { isHit } = await waitFor(read, ({ meta }) => String(meta.index) === index);
+    assert.deepEqual([isHit, encoded], [true, ["10.0.0.1", "10.0.0.3"]]);
+    const invalid = "health/service/web?filter=Nope%3D%3D1";
+    assert.deepEqual(await get(`${invalid}&cached`), await get(invalid));
+  });
+
   it("?cached bypasses the agent cache when http_config.use_cache is off", async () => {
     await using fixture = await start({ http_config: { use_cache: false } });
     for (const path of [health, "catalog/datacenters?cached"]) {

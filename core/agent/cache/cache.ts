@@ -6,7 +6,8 @@
  *   follow ────────────────────────────────────► watch.ts
  *   fetch ──────────────────────► fetched.ts     values that grow old until somebody wants a newer one
  *
- *   entries.ts   holds entries within a number, a size and an idle time
+ *   entries.ts             holds entries within a number, a size and an idle time
+ *   deferred-response.ts   encodes a changed list of instances only when somebody reads it
  *
  * An entry belongs to one secret, and ends as soon as a server denies that secret, or the agent
  * does while no server answers. An unused cache has no timer and makes no call.
@@ -25,10 +26,11 @@ import type { Caller } from "../../state/acl/acl.ts";
 import type { QueryKind, QueryOf, QueryResults } from "../../state/catalog/model/queries.ts";
 import { sizeOf } from "../../state/catalog/model/size.ts";
 import { secretOrAnonymous } from "../acl/resolver.ts";
+import { DeferredResponse, type SharedReadWithSize } from "./deferred-response.ts";
 import { MaxAgeCache } from "./fetched.ts";
 import { CacheMetrics } from "./metrics.ts";
 import { watch } from "./watch.ts";
-import { BackgroundRefreshCache, type BackgroundRefreshOptions, type SharedReadWithSize } from "./watched.ts";
+import { BackgroundRefreshCache, type BackgroundRefreshOptions } from "./watched.ts";
 
 export interface AgentCacheOptions extends Omit<BackgroundRefreshOptions, "metrics"> {
   readonly tokens: Pick<AgentTokensApi, "get">;
@@ -65,23 +67,32 @@ export class AgentCache implements CacheApi {
     blocking: BlockingOptions = { minIndex: 0, wait: 0 },
   ): Promise<AgentCacheResult<Rendered>> {
     const { key, options } = request;
-    const kept = this.#kept(key, options.token) as AgentCacheResult<Rendered> | undefined;
-    if (kept !== undefined && (blocking.minIndex <= 0 || kept.meta.index > blocking.minIndex)) return this.#counted(kept);
+    const secret = this.#secretOf(options.token);
+    const kept = this.#kept(key, options.token);
+    const isHit = kept !== undefined && (blocking.minIndex <= 0 || kept.meta.index > blocking.minIndex);
+    const found = isHit ? kept : await this.#readMissing(secret, request as unknown as SharedReadWithSize, blocking);
+
+    const rendered =
+      found.rendered instanceof DeferredResponse ? await this.#watched.encode({ secret, key }, found.rendered) : found.rendered;
+    return this.#counted({ ...found, rendered: rendered as Rendered });
+  }
+
+  async #readMissing(secret: string, request: SharedReadWithSize, blocking: BlockingOptions): Promise<AgentCacheResult<object>> {
+    const { key, options } = request;
     const { server, datacenter } = this.#options.config();
     const isHere = server && (options.datacenter || datacenter) === datacenter;
-    const secret = this.#secretOf(options.token);
     const isStale = isHere || this.#stopping.aborted;
     const isWatched = !isStale && key.length + secret.length <= cacheKeyLengthMax;
     const effectiveRequest = isStale ? { ...request, options: { ...options, consistency: "stale" as const } } : request;
     const cached = await (isWatched
-      ? this.#watched.wait(copyOfText(secret), request as unknown as SharedReadWithSize, blocking)
+      ? this.#watched.wait(copyOfText(secret), request, blocking)
       : this.#options.store.readShared(effectiveRequest, blocking));
-    return this.#counted({ meta: cached.meta, rendered: cached.rendered as Rendered, isHit: false, age: 0 });
+    return { meta: cached.meta, rendered: cached.rendered, isHit: false, age: 0 };
   }
 
   sharedNow<Rendered extends object>(key: string, token?: string): AgentCacheResult<Rendered> | undefined {
     const kept = this.#kept(key, token) as AgentCacheResult<Rendered> | undefined;
-    return kept && this.#counted(kept);
+    return kept === undefined || kept.rendered instanceof DeferredResponse ? undefined : this.#counted(kept);
   }
 
   follow<Kind extends QueryKind>(

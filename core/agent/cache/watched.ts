@@ -10,16 +10,13 @@ import { hasErrorCode, shuttingDown } from "../../base/errors/errors.ts";
 import type { Millis } from "../../base/types/ids.ts";
 import type { AclApi } from "../../interfaces/api/acl.ts";
 import type { AgentCacheResult } from "../../interfaces/api/cache.ts";
-import { type BlockingOptions, type CachedResult, effectiveWait, type SharedRead } from "../../interfaces/api/store.ts";
+import { type BlockingOptions, type CachedResult, effectiveWait } from "../../interfaces/api/store.ts";
 import type { CacheBudget } from "../../scheduling/limits/cache-budget.ts";
 import { type Waiter, Waiters, type WaitOptions } from "../../scheduling/limits/waiters.ts";
 import { CancelSource } from "../../scheduling/time/cancel-source.ts";
-import type { QueryKind } from "../../state/catalog/model/queries.ts";
+import { DeferredResponse, type SharedReadWithSize, type Sized, withDeferredEncoding } from "./deferred-response.ts";
 import { CacheEntries, type CacheKey } from "./entries.ts";
 import { type CacheWatchOptions, watch } from "./watch.ts";
-
-type Sized = { readonly bytes: number };
-export type SharedReadWithSize = SharedRead<QueryKind, Sized>;
 
 export interface BackgroundRefreshOptions extends CacheWatchOptions {
   readonly acl: Pick<AclApi, "resolve">;
@@ -32,6 +29,8 @@ interface Entry extends CacheKey {
   hit: AgentCacheResult<Sized> | undefined;
   /** When the watch began to fail. Undefined while it works. */
   failedAt: Millis | undefined;
+  /** True if the last response that was encoded is not negative. */
+  isAdmitted: boolean;
 }
 
 export class BackgroundRefreshCache {
@@ -55,6 +54,7 @@ export class BackgroundRefreshCache {
     return this.#entries.size;
   }
 
+  /** Like that of {@link wait}, the result may have a `DeferredResponse`. See {@link encode}. */
   now(secret: string, key: string): AgentCacheResult<Sized> | undefined {
     const entry = this.#entries.get(secret, key);
     if (entry?.hit === undefined || entry.failedAt === undefined) return entry?.hit;
@@ -70,6 +70,21 @@ export class BackgroundRefreshCache {
     return this.#waiters.add(entry, { minIndex, cancel, deadline: clock.monotonic() + effectiveWait(config(), wait) });
   }
 
+  /** Encodes a deferred response, and keeps the result for the entry's next readers. */
+  async encode({ secret, key }: CacheKey, deferred: DeferredResponse): Promise<Sized> {
+    const entry = this.#entries.get(secret, key);
+    const rendered = await deferred.encode().catch((error: unknown) => {
+      // The query is invalid, such as by its filter.
+      if (entry !== undefined) this.#end(entry, error);
+      throw error;
+    });
+    if (entry?.hit?.rendered !== deferred) return rendered;
+
+    entry.hit = { ...entry.hit, rendered };
+    this.#weigh(entry, rendered);
+    return rendered;
+  }
+
   stop(): void {
     const closed = shuttingDown();
     for (const entry of this.#entries.entries()) this.#end(entry, closed);
@@ -77,9 +92,18 @@ export class BackgroundRefreshCache {
   }
 
   #begin(secret: string, original: SharedReadWithSize): Entry {
-    const request = { ...original, options: { ...original.options, token: secret } };
+    const request = withDeferredEncoding({ ...original, options: { ...original.options, token: secret } });
     const cancel = new CancelSource();
-    const entry: Entry = { secret, key: request.key, request, cancel, waiters: new Set(), hit: undefined, failedAt: undefined };
+    const entry: Entry = {
+      secret,
+      key: original.key,
+      request,
+      cancel,
+      waiters: new Set(),
+      hit: undefined,
+      failedAt: undefined,
+      isAdmitted: false,
+    };
     void watch(this.#options, request, {
       cancel,
       onResult: (cached) => this.#onResult(entry, cached),
@@ -109,7 +133,12 @@ export class BackgroundRefreshCache {
     entry.hit = { meta, rendered, isHit: true, age: 0 };
     entry.failedAt = undefined;
     this.#waiters.resolveAll(this.#waiters.wokenBy(entry, meta.index, wentBack), cached);
-    this.#entries.weigh(entry, rendered.bytes, !entry.request.isNegative?.(rendered));
+    this.#weigh(entry, rendered);
+  }
+
+  #weigh(entry: Entry, rendered: Sized): void {
+    if (!(rendered instanceof DeferredResponse)) entry.isAdmitted = !entry.request.isNegative?.(rendered);
+    this.#entries.weigh(entry, rendered.bytes, entry.isAdmitted);
   }
 
   #onDue(waiter: Waiter<Entry, WaitOptions, CachedResult<Sized>>, now: Millis): void {

@@ -359,10 +359,18 @@ export class HealthViews {
     return made;
   }
 
-  /** Waits for an equal request of another token, whose result may be the same. */
   #make(request: HealthRequest, view: MaterializedView, source: string | undefined): Promise<CachedResult<object>> {
-    const { key } = request;
-    const steps = renderSteps(this.#sharedResponses.around(request), view.instances(), view.meta);
+    const { key, defer } = request;
+    const { meta, size } = view;
+    const steps = renderSteps(this.#sharedResponses.around(request), view.instances(), meta);
+    if (defer === undefined || size === 0) return this.#runInOrder(key, steps, source);
+
+    const render = async (): Promise<object> => (await this.#runInOrder(key, steps, source)).rendered;
+    return Promise.resolve({ meta, rendered: defer(render, size * estimatedBytesPerInstance) });
+  }
+
+  /** Waits for an equal request of another token, whose result may be the same. */
+  #runInOrder(key: string, steps: Steps<CachedResult<object>>, source: string | undefined): Promise<CachedResult<object>> {
     const make = (): Promise<CachedResult<object>> => this.#turns.run(steps, source);
     const made = this.#pending.get(key)?.then(make, make) ?? make();
     const forget = (): void => void (this.#pending.get(key) === made && this.#pending.delete(key));

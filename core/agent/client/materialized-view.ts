@@ -120,7 +120,7 @@ export class MaterializedView {
    * `Malformed`.
    */
   instances(node?: string): Steps<readonly CheckServiceNode[]> {
-    return decoded(this.#shown.valuesOf(node === undefined ? "" : caseInsensitiveKey(node, "")), this.#subject, this.#memory);
+    return decoded(this.#shown.clone(), node === undefined ? "" : caseInsensitiveKey(node, ""), this.#subject, this.#memory);
   }
 
   /** Stops counting the memory of the instances. Call it once, and apply nothing afterwards. */
@@ -140,7 +140,13 @@ function rowOf(encoded: Bytes, known: Row | undefined): Row {
     : { encoded: encoded.slice(), instance: undefined, bytes: rowOverheadBytes + encoded.length, holders: 0 };
 }
 
-function* decoded(rows: readonly Row[], { isMesh }: SubscriptionKey, memory: ViewMemory): Steps<readonly CheckServiceNode[]> {
+function* decoded(
+  frozen: OrderedMap<Row>,
+  prefix: string,
+  { isMesh }: SubscriptionKey,
+  memory: ViewMemory,
+): Steps<readonly CheckServiceNode[]> {
+  const rows = frozen.valuesOf(prefix);
   const all: CheckServiceNode[] = [];
   for (const row of rows) {
     if (row.instance !== undefined) {

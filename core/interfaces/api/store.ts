@@ -181,6 +181,11 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
    * invented names do not evict other results.
    */
   readonly isNegative?: ((rendered: object) => boolean) | undefined;
+  /**
+   * Only the agent's cache sets this. A materialized view then responds with the result of this
+   * function, and renders that state of itself when `render` is called. `bytes` is an estimate.
+   */
+  readonly defer?: (render: () => Promise<object>, bytes: number) => Rendered;
   /** Only the ACL store sets this. */
   readonly view?: FilteredCatalog | undefined;
   readonly render: (result: QueryResults[Kind], meta: ReadMeta) => Rendered;
