@@ -1,5 +1,5 @@
 /** The port `Certificates`. The runtime's own X.509 reader is the judge. */
-import { createPrivateKey, X509Certificate } from "node:crypto";
+import { createPrivateKey, verify, X509Certificate } from "node:crypto";
 import { certificates } from "../../adapters/ports/portable/crypto/certificates.ts";
 import * as der from "../../adapters/ports/portable/crypto/der.ts";
 import { canonicalDerOf } from "../../adapters/ports/portable/crypto/x509-form.ts";
@@ -41,18 +41,19 @@ describe("certificates", () => {
     assert.deepEqual(facts, { ...names, ...validity, ...key, fingerprint: judged.fingerprint.replaceAll(":", "").toLowerCase() });
   });
 
-  for (const keyKind of [
-    { type: "ec", bits: 384 },
-    { type: "ec", bits: 521 },
-    { type: "rsa", bits: 2048 },
+  for (const { hash, ...keyKind } of [
+    { type: "ec", bits: 384, hash: "sha384" },
+    { type: "ec", bits: 521, hash: "sha512" },
+    { type: "rsa", bits: 2048, hash: "sha256" },
   ])
     it(`the Certificates port creates, reads back and signs with an ${keyKind.type} ${keyKind.bits} key`, async () => {
       const keys = await certificates.createKeys(keyKind);
       assert.deepEqual(await certificates.readKey(keys.privateKey), keys);
       assert.equal((await certificates.readRequest(await certificates.createRequest(keys, leaf))).publicKey, keys.publicKey);
       const authority = await certificates.createAuthority({ ...validity, commonName: "root" }, keys);
-      const judged = new X509Certificate(authority.cert);
-      assert.ok(judged.verify(judged.publicKey));
+      // Deno's X509Certificate cannot verify P-521.
+      const [signedPart, , signature] = der.partsOf(der.parse(new X509Certificate(authority.cert).raw));
+      assert.ok(verify(hash, signedPart as der.Element, keys.publicKey, der.bitsOf(signature)));
       assert.deepEqual((await certificates.describe(authority.cert)).keyKind, keyKind);
       await certificates.crossSign(authority, (await newAuthority()).cert, validity);
     });
