@@ -42,6 +42,7 @@ const decodedAtOnceBytesMax = 1024 * 1024;
 const gatheredChunkBytesMin = 1024;
 /** The room behind a long string, for the fields that follow it. */
 const spareBytes = 1024;
+const tagBytes = 1;
 
 /**
  * Buffers what a source returns and cuts it into values. A length stated by the peer is checked
@@ -184,6 +185,34 @@ export class ValueReader {
   }
 
   /**
+   * For a stream that has one byte, the tag, before each value. Returns the next value and those
+   * behind it that have already arrived, still encoded, and each with its tag. They share one
+   * buffer. Empty at a clean end. Throws `Malformed` as {@link value} does.
+   */
+  async taggedValues(bytesMax: number): Promise<readonly Bytes[]> {
+    if (!(await this.fill(tagBytes))) return [];
+    const first = new Scan(tagBytes);
+    while (!first.advance(this.#buffer.subarray(this.#start, this.#end), tagBytes + bytesMax)) {
+      if (first.lengthMin > tagBytes + bytesMax) throw new Malformed(`value is larger than ${bytesMax} bytes`);
+      if (!this.#add(await this.#source.read(), first.lengthMin)) throw new Malformed("the data ends within a value");
+    }
+
+    const arrived = this.#buffer.subarray(this.#start, this.#end);
+    const values = [arrived.subarray(0, first.at)];
+    let length = first.at;
+    try {
+      for (let next = new Scan(length + tagBytes); next.advance(arrived, bytesMax); next = new Scan(length + tagBytes)) {
+        values.push(arrived.subarray(length, next.at));
+        length = next.at;
+      }
+    } catch {
+      // The next call throws again, after the caller has seen the intact values.
+    }
+    this.#drop(length);
+    return values;
+  }
+
+  /**
    * The next value without decoding it, in the pieces in which it arrived. Throws `Malformed` as
    * {@link value} does, and also when the source has ended.
    */
@@ -269,23 +298,30 @@ export class ValueReader {
 
   /**
    * Returns a view of a large part, but a copy of a small one, whose view would keep the whole
-   * buffer in memory. Releases the buffer if it is empty: the next value may take long to arrive,
-   * and there may be thousands of streams.
+   * buffer in memory.
    */
   #cut(length: number): Bytes {
     const start = this.#start;
     const end = this.#start + length;
     const isLarge = 2 * length >= this.#buffer.buffer.byteLength;
     const part = isLarge ? this.#buffer.subarray(start, end) : this.#buffer.slice(start, end);
-    this.#start = end;
+    this.#drop(length);
+    return part;
+  }
+
+  /**
+   * Releases the buffer if it is empty: the next value may take long to arrive, and there may be
+   * thousands of streams.
+   */
+  #drop(length: number): void {
+    this.#start += length;
     this.#taken += length;
     this.#measured = undefined;
-    if (end === this.#end) {
+    if (this.#start === this.#end) {
       this.#buffer = emptyBytes;
       this.#start = 0;
       this.#end = 0;
     }
-    return part;
   }
 }
 

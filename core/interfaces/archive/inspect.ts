@@ -3,7 +3,7 @@
  * inspect` and `decode`. Unlike a restore, it accepts records of every type.
  */
 
-import { type Bytes, concat, strictText } from "../../base/bytes.ts";
+import { type Bytes, strictText } from "../../base/bytes.ts";
 import { formatLocalTimestamp, utc } from "../../base/dates/time-zone.ts";
 import type { ExactJson } from "../../base/types/json.ts";
 import { Fields } from "../../formats/codec/fields.ts";
@@ -23,21 +23,29 @@ export interface StoredRecord {
   json(): ExactJson;
 }
 
-/** Holds one record at a time. Throws `Malformed`. */
+/** Holds only the records that have arrived together. Throws `Malformed`. */
 export async function visitRecords(state: ByteSource, visit: (record: StoredRecord) => void): Promise<void> {
   const reader = new ValueReader(state);
   await reader.encoded(recordBytesMax);
-  let start = 0;
-  for (let type = await reader.byte(); type !== undefined; type = await reader.byte()) {
-    const { pieces } = await reader.encoded(recordBytesMax);
-    visit({
-      typeName: typeNames[type] ?? `Unknown(${type})`,
-      size: reader.taken - start,
-      kvKey: () => (type === recordType.kv ? new Fields(decode(concat(pieces), recordLimits)).text("Key") : undefined),
-      json: () => recordToJson(type, concat(pieces)),
-    });
-    start = reader.taken;
+  let headerBytes = reader.taken;
+  for (;;) {
+    const records = await reader.taggedValues(recordBytesMax);
+    if (records.length === 0) return;
+    for (const record of records) {
+      visit(storedRecordOf(record, headerBytes + record.length));
+      headerBytes = 0;
+    }
   }
+}
+
+function storedRecordOf(record: Bytes, size: number): StoredRecord {
+  const type = record[0] as number;
+  return {
+    typeName: typeNames[type] ?? `Unknown(${type})`,
+    size,
+    kvKey: () => (type === recordType.kv ? new Fields(decode(record.subarray(1), recordLimits)).text("Key") : undefined),
+    json: () => recordToJson(type, record.subarray(1)),
+  };
 }
 
 /** Consul's names for the types that occur in snapshots. */

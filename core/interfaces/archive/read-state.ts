@@ -11,7 +11,7 @@ import { type Bytes, emptyBytes, strictText, text } from "../../base/bytes.ts";
 import { AgentError, hasErrorCode, rejected } from "../../base/errors/errors.ts";
 import type { LogIndex } from "../../base/types/ids.ts";
 import { Fields, textOf } from "../../formats/codec/fields.ts";
-import { isMap, Malformed, type Value } from "../../formats/codec/msgpack.ts";
+import { decodeFirst, isMap, Malformed, type Value } from "../../formats/codec/msgpack.ts";
 import { type ByteSource, ValueReader } from "../../formats/codec/value-stream.ts";
 import { goQuote } from "../../formats/go/text.ts";
 import { escapePath } from "../../formats/go/url.ts";
@@ -130,7 +130,7 @@ export async function scanState(source: ByteSource, onRow?: (row: Row, lastIndex
     dropped.set(counted, (dropped.get(counted) ?? 0) + 1);
   };
   const firstBinaryKeys: string[] = [];
-  const examine = (type: number, value: Value): true => {
+  const examine = (type: number, value: Value): void => {
     const { rows = [], lost } = translate(type, value);
     if (lost !== undefined) countDropped(lost);
     if (lost === binaryKeys && firstBinaryKeys.length < binaryKeysShownMax) firstBinaryKeys.push(escapedKey(new Fields(value)));
@@ -145,7 +145,7 @@ export async function scanState(source: ByteSource, onRow?: (row: Row, lastIndex
       if (row[0] === "intentions") raise(topics.intentions, index);
       onRow?.(row, lastIndex);
     }
-    if (type !== recordType.index) return true;
+    if (type !== recordType.index) return;
     const fields = new Fields(value);
     const key = fields.text("Key");
     const index = fields.unsigned("Value");
@@ -153,9 +153,8 @@ export async function scanState(source: ByteSource, onRow?: (row: Row, lastIndex
     if (key === "kvs" || key === "tombstones") kvIndex = Math.max(kvIndex, index);
     const topic = topicOfIndexKey(key);
     if (topic !== undefined) raise(topic, index);
-    return true;
   };
-  while (await reader.next(examine));
+  while (await reader.visitNext(examine));
   const ca = caOf(authority);
   if (ca === "foreign") countDropped("certificate authorities of another provider or key type");
   const summary = { lastIndex, kvIndex, indexes, firstRows, dropped, firstBinaryKeys, virtualIps, hasSystemMetadata };
@@ -203,8 +202,12 @@ export async function* translateState(
   yield writer.begin(summary);
   for (const index of summary.indexes) yield* write(["indexes", index]);
   for (const row of summary.firstRows) yield* write(row);
-  for (let record = await reader.next(translate); record !== undefined; record = await reader.next(translate))
-    for (const row of record.rows ?? []) if (row[0] !== "authMethods") for (const frame of write(row)) yield frame;
+
+  const rows: Row[] = [];
+  const collect = (type: number, value: Value): void => {
+    for (const row of translate(type, value).rows ?? []) if (row[0] !== "authMethods") rows.push(row);
+  };
+  while (await reader.visitNext(collect)) yield* rows.splice(0).flatMap(write);
   yield* writer.end();
 }
 
@@ -261,7 +264,8 @@ function struct(value: Value): Fields {
 }
 
 function hasTextKey(fields: Fields): boolean {
-  return strictText(fields.bytes("Key") ?? emptyBytes) !== undefined;
+  // Invalid bytes are decoded as U+FFFD, which is also a valid character.
+  return !fields.text("Key").includes("\uFFFD") || strictText(fields.bytes("Key") ?? emptyBytes) !== undefined;
 }
 
 /** A URL is the only way to name such a key, for example to delete it. */
@@ -336,18 +340,25 @@ class RecordReader {
     }
   }
 
-  /** Returns what `read` makes of the next record, or undefined at the end. */
-  async next<Result>(read: (type: number, value: Value) => Result): Promise<Result | undefined> {
-    const type = await this.#reader.byte();
-    if (type === undefined) return undefined;
+  /** Calls `visit` with each record that has arrived, and at least with one. False at the end. */
+  async visitNext(visit: (type: number, value: Value) => void): Promise<boolean> {
+    const records = await this.#reader.taggedValues(recordBytesMax).catch((error: unknown) => {
+      throw withLocation(`record ${this.#count + 1}`, error);
+    });
+    for (const record of records) this.#visit(record, visit);
+    return records.length > 0;
+  }
+
+  #visit(record: Bytes, visit: (type: number, value: Value) => void): void {
     if (++this.#count > recordsMax) throw rejected(`Cannot restore the snapshot: it has more than ${recordsMax} records`);
-    let value: Value | undefined;
+    const type = record[0] as number;
+    // These values are kept until the end, and a view would keep the records around them, too.
+    const bytes = caTypes.has(type) ? record.slice() : record;
+    let value: Value = null;
     try {
       // Other records are skipped, because they may have maps whose keys are not text.
-      if (!decodedTypes.has(type)) return read(type, await this.#reader.encoded(recordBytesMax).then(() => null));
-      value = await this.#reader.value(recordBytesMax, recordLimits);
-      if (value === undefined) throw new Malformed("the snapshot data is truncated");
-      return read(type, value);
+      if (decodedTypes.has(type)) value = decodeFirst(bytes, 1, recordLimits).value;
+      visit(type, value);
     } catch (error) {
       throw withLocation(`record ${this.#count} (type ${type}${namesIn(value)})`, error);
     }
@@ -355,7 +366,7 @@ class RecordReader {
 }
 
 /** Quotes the fields that identify a record. None of them is a secret. */
-function namesIn(value: Value | undefined): string {
+function namesIn(value: Value): string {
   const names = ["Key", "Node", "Name", "AccessorID"].map((field) => (isMap(value) ? value.get(field) : undefined));
   return names.map((name) => (name instanceof Uint8Array ? `, ${goQuote(text(name.subarray(0, nameBytesMax)))}` : "")).join("");
 }

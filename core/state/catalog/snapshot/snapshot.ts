@@ -72,6 +72,9 @@ const plainTables = [
   "intentions",
 ] as const;
 
+/** The large tables that the checks of other rows never read. */
+const unreferencedTables: ReadonlySet<string> = new Set(["kv", "history", "checks", "coordinates"]);
+
 /**
  * A snapshot that can be read once. It is released at its end, and when the reading loop is left
  * earlier. Otherwise call `release`.
@@ -271,7 +274,7 @@ export class SnapshotReader {
   readonly #tables: Tables;
   readonly #replaced: Tables | undefined;
   readonly #trusted: boolean;
-  readonly #keepsKeys: boolean;
+  readonly #keepsAllRows: boolean;
   readonly #onFrame: ((frame: ReadFrame) => void) | undefined;
   readonly #authors = new AuthorRunLengthCodec();
   #parts: Bytes[] = [];
@@ -291,8 +294,9 @@ export class SnapshotReader {
 
   /**
    * A server has written a `trusted` snapshot for itself. The rows of any other snapshot are
-   * checked. `check-only` does the same, but saves memory: it keeps no keys, as no row names one.
-   * New rows share memory with the equal ones in `replaced`. `onFrame` gets each accepted frame.
+   * checked. `check-only` does the same, but saves time and memory: it does not keep the rows that
+   * no other row names. New rows share memory with the equal ones in `replaced`. `onFrame` gets
+   * each accepted frame.
    */
   constructor(
     emptyTables: Tables,
@@ -304,7 +308,7 @@ export class SnapshotReader {
     this.#replaced = replaced;
     this.#tables = emptyTables;
     this.#trusted = source === "trusted";
-    this.#keepsKeys = source !== "check-only";
+    this.#keepsAllRows = source !== "check-only";
   }
 
   push(chunk: Bytes): void {
@@ -394,8 +398,8 @@ export class SnapshotReader {
         if (error !== undefined) throw corrupt(error);
       }
     }
-    if (this.#keepsKeys || (table !== "kv" && table !== "history")) this.#putRows(table, value);
-    else for (const row of value as KvRow[]) kvRecordFromRow(row, this.#authors);
+    if (this.#keepsAllRows || !unreferencedTables.has(table)) this.#putRows(table, value);
+    else if (table === "kv" || table === "history") for (const row of value as KvRow[]) kvRecordFromRow(row, this.#authors);
     this.#onFrame?.({ kind: "rows", table, rows: value });
   }
 

@@ -44,6 +44,30 @@ describe("Consul snapshot import", () => {
       await assert.rejects(scanState(sourceFromBytes(state)), /Cannot restore the snapshot because of its header/);
   });
 
+  it("scanState finds the same rows, wherever the pieces of a state are cut", async () => {
+    const state = await captured();
+    const rowsWith = async (pieceBytes: number): Promise<unknown[]> => {
+      const pieces: Bytes[] = [];
+      for (let at = 0; at < state.length; at += pieceBytes) pieces.push(state.slice(at, at + pieceBytes));
+      const rows: unknown[] = [];
+      await scanState({ read: async () => pieces.shift() }, (row) => rows.push(row));
+      return rows;
+    };
+
+    const expected = await rowsWith(state.length);
+    assert.ok(expected.length > 10);
+    for (const pieceBytes of [1, 7, 1000]) assert.deepEqual(await rowsWith(pieceBytes), expected);
+  });
+
+  it("scanState names the record that is truncated or broken, behind intact ones", async () => {
+    const key = concat([Uint8Array.of(2), encode({ Key: "a" })]);
+    const scanEndingWith = (last: Bytes) => scanState(sourceFromBytes(concat([encode({ LastIndex: 1 }), key, key, last])));
+
+    await assert.rejects(scanEndingWith(key.subarray(0, 1)), /record 3: the data ends within a value/);
+    await assert.rejects(scanEndingWith(key.subarray(0, -1)), /record 3: the data ends within a value/);
+    await assert.rejects(scanEndingWith(Uint8Array.of(2, 0xc1)), /record 3: msgpack value has unknown type 0xc1/);
+  });
+
   it("scanState reports the indexes of a recorded Consul snapshot, with no dropped records", async () => {
     const summary = await scanState(sourceFromBytes(await captured()));
     assert.deepEqual([summary.lastIndex, summary.kvIndex], [19, 16]);
