@@ -1,11 +1,14 @@
 /** `consul kv export`: prints all pairs with a prefix as JSON that `kv import` can read. */
 
-import { indentJson, jsonInInsertionOrder } from "../../../core/formats/go/json-write.ts";
+import { jsonString } from "../../../core/formats/go/json-write.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
 import { openApi } from "../api/api.ts";
 import { type KvPair, receivePairs } from "../api/kv.ts";
 import { allSharedFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printError, printLine, withoutLeadingSlash } from "../command.ts";
+
+/** A system call for each pair would cost more than formatting it. */
+const unprintedLengthMax = 64 * 1024;
 
 export const command = defineCommand({
   usage: "consul kv export [options] [PREFIX]",
@@ -24,12 +27,17 @@ If the token may not read all keys with PREFIX, the command prints a warning, or
     const prefix = withoutLeadingSlash(args[0] ?? "");
     const api = await openApi(call);
     let before = "[";
-    const print = ({ key, flags, value }: KvPair): void => {
-      const entry = jsonInInsertionOrder({ key, flags, value: value.toBase64() });
-      context.host.stdout(`${before}\n\t${indentJson(entry, "\t", 1)}`);
-      before = ",";
+    let unprinted = "";
+    const flush = (): void => {
+      context.host.stdout(unprinted);
+      unprinted = "";
     };
-    const { isFiltered } = await orFail("Error querying Consul agent", receivePairs(api, prefix, print));
+    const print = (pair: KvPair): void => {
+      unprinted += before + formatEntry(pair);
+      before = ",";
+      if (unprinted.length >= unprintedLengthMax) flush();
+    };
+    const { isFiltered } = await orFail("Error querying Consul agent", receivePairs(api, prefix, print).finally(flush));
     const isEmpty = before === "[";
     const reason = `the token may not read all keys with the prefix ${goQuote(prefix)}`;
     if (isFiltered && isEmpty)
@@ -41,3 +49,7 @@ If the token may not read all keys with PREFIX, the command prints a warning, or
     return 0;
   },
 });
+
+function formatEntry({ key, flags, value }: KvPair): string {
+  return `\n\t{\n\t\t"key": ${jsonString(key)},\n\t\t"flags": ${flags},\n\t\t"value": "${value.toBase64()}"\n\t}`;
+}

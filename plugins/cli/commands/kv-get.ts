@@ -7,6 +7,8 @@ import { CommandError, defineCommand, orFail, printLine, withoutLeadingSlash } f
 import { switchFlag } from "../flags.ts";
 import { formatRecord } from "../table.ts";
 
+const newline = utf8("\n");
+
 export const command = defineCommand({
   usage: "consul kv get [options] [KEY_OR_PREFIX]",
   description: `
@@ -41,27 +43,26 @@ in full.`,
     const api = await openApi(call);
 
     if (flags.keys && !(flags.recurse && flags.detailed)) {
-      for (const name of await orFail("Error querying Consul agent", readKeys(api, key, flags.recurse ? "" : flags.separator)))
-        printLine(context, name);
+      const names = await orFail("Error querying Consul agent", readKeys(api, key, flags.recurse ? "" : flags.separator));
+      if (names.length > 0) printLine(context, names.join("\n"));
       return 0;
     }
     const reading = flags.recurse ? readPairs(api, key, { recurse: "" }) : readOne(api, given);
     const pairs = await orFail("Error querying Consul agent", reading);
     const shown = (value: Bytes): Bytes => (flags.base64 ? utf8(value.toBase64()) : value);
     if (flags.recurse) {
-      pairs.forEach((pair, at) => {
-        // Values may be binary data, so their bytes are written unchanged.
-        if (flags.detailed)
-          context.host.stdout(
-            concat([details(pair, flags.keys ? undefined : shown(pair.value)), utf8(at < pairs.length - 1 ? "\n\n" : "\n")]),
-          );
-        else context.host.stdout(concat([utf8(`${pair.key}:`), shown(pair.value), utf8("\n")]));
-      });
+      // Values may be binary data, so their bytes are written unchanged.
+      const partsOf = (pair: KvPair, at: number): readonly Bytes[] => {
+        if (!flags.detailed) return [utf8(`${pair.key}:`), shown(pair.value), newline];
+        const record = details(pair, flags.keys ? undefined : shown(pair.value));
+        return at === 0 ? [record, newline] : [newline, record, newline];
+      };
+      context.host.stdout(concat(pairs.flatMap(partsOf)));
       return 0;
     }
     const pair = pairs[0];
     if (pair === undefined) throw new CommandError(`Error! No key exists at: ${key || given}`);
-    context.host.stdout(concat([flags.detailed ? details(pair, shown(pair.value)) : shown(pair.value), utf8("\n")]));
+    context.host.stdout(concat([flags.detailed ? details(pair, shown(pair.value)) : shown(pair.value), newline]));
     return 0;
   },
 });
