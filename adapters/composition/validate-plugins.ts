@@ -7,7 +7,6 @@ import { PluginCheckTypes } from "../../core/agent/checks/plugin-types.ts";
 import { pluginChecksInFiles } from "../../core/agent/local/definition.ts";
 import { openKeyrings } from "../../core/agent/members/keyring-files.ts";
 import { network } from "../../core/agent/network.ts";
-import { createServer } from "../../core/agent/server/server.ts";
 import { AgentError } from "../../core/base/errors/errors.ts";
 import type { PluginStatus } from "../../core/interfaces/api/plugins.ts";
 import { checkTypes } from "../../core/interfaces/plugin/check-types.ts";
@@ -18,11 +17,9 @@ import type { AgentConfig } from "../../core/state/config/config.ts";
 import type { ConfigSources } from "../../core/state/config/load.ts";
 import type { Settings } from "../../core/state/config/schema/decode.ts";
 import type { AgentValidationOptions, ConfigToValidate } from "../../plugins/cli/context.ts";
-import { createSocketClient } from "../client/mesh/client.ts";
 import { memoryStorage } from "../ports/portable/storage/memory.ts";
 import { createConfigReader } from "./agent-config.ts";
 import { AgentPlugins } from "./agent-plugins.ts";
-import { loadForAgent } from "./loading/loading.ts";
 import { loadBuiltInPlugins } from "./presets.ts";
 import type { Program } from "./program.ts";
 import { requirePlugins } from "./required-plugins.ts";
@@ -60,18 +57,21 @@ export async function validatePlugins(
   const runtime = { ...commandRuntime, logger: silentLogger };
   const { without } = program;
   const available = new AgentPlugins({ plugins: [...(await loadBuiltInPlugins(without)), ...program.plugins] });
+  const hasUserPlugins = config.plugins.length + program.plugins.length > 0;
   const { plugins } = await available.prepare({
-    clientFactory: createSocketClient,
+    clientFactory: hasUserPlugins ? (await import("../client/mesh/client.ts")).createSocketClient : undefined,
     runtime,
     without,
     entries: config.plugins,
     areObjectsOptIn: true,
-    loadModules: (entries, takenNames) => loadForAgent(entries, { runtime, takenNames }),
+    loadModules: async (entries, takenNames) =>
+      (await import("./loading/loading.ts")).loadForAgent(entries, { runtime, takenNames }),
   });
   requirePlugins(config, plugins);
 
   const nodeId = uuid(runtime.crypto);
   const checks = await checksToValidate(config, runtime);
+  const { createServer } = config.server ? await import("../../core/agent/server/server.ts") : {};
   const agent = new Agent({
     runtime,
     config: { ...config, checks },

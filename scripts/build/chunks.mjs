@@ -17,15 +17,16 @@ const runtime = "adapters/ports/node-api/runtime.ts";
  */
 const companions = {
   [runtime]: [
-    "core/base/objects/json.ts",
+    "adapters/ports/portable/factories.ts",
+    "adapters/runtimes/node/runtime.ts",
     "core/formats/go/duration.ts",
     "core/formats/go/json.ts",
-    "core/formats/go/json-write.ts",
     "core/formats/go/numbers.ts",
     "core/formats/http-api/foreign-response.ts",
     "core/state/config/client-credentials.ts",
   ],
   "adapters/composition/main.ts": [
+    "adapters/runtimes/node/cli.ts",
     "plugins/cli/api/api.ts",
     "plugins/cli/api/fields.ts",
     "plugins/cli/api/kv.ts",
@@ -39,6 +40,24 @@ const companions = {
   "adapters/testing/unstable.ts": ["adapters/composition/presets.ts", runtime],
 };
 
+/** Every entry of the package gets these as companions, because nearly all of them use some. */
+const basics = [
+  "core/base/bytes.ts",
+  "core/base/dates/parse-duration.ts",
+  "core/base/errors/errors.ts",
+  "core/base/objects/json.ts",
+  "core/base/id-checks.ts",
+  "core/base/text/names.ts",
+  "core/formats/go/json-write.ts",
+  "core/formats/go/text.ts",
+  "core/ports/crypto.ts",
+  "core/ports/net.ts",
+  "core/version.ts",
+];
+
+/** Node needs longer to find and link a chunk of this size than to run it. */
+const smallChunkBytesMax = 4096;
+
 const importStatements = (files) => files.map((file) => `import ${JSON.stringify(resolve(file))};\n`).join("");
 
 /** The imports come last, so that the source map stays right. */
@@ -46,6 +65,10 @@ const importCompanions = {
   name: "companions",
   setup(program) {
     const byPath = new Map(Object.entries(companions).map(([file, files]) => [resolve(file), files]));
+    for (const entry of Object.values(program.initialOptions.entryPoints)) {
+      const path = resolve(entry);
+      byPath.set(path, [...(byPath.get(path) ?? []), ...basics]);
+    }
     program.onLoad({ filter: /\.ts$/ }, ({ path }) => {
       if (!byPath.has(path)) return undefined;
       return { contents: readFileSync(path, "utf8") + importStatements(byPath.get(path)), loader: "ts" };
@@ -59,13 +82,37 @@ export async function withMergedChunks(options) {
   const { outputs } = await analyze({ ...options, plugins });
   const entries = Object.keys(outputs).filter((chunk) => Object.values(options.entryPoints).includes(outputs[chunk].entryPoint));
 
+  const runtimeChunk = Object.keys(outputs).find((chunk) => runtime in outputs[chunk].inputs);
+  const smallChunks = smallChunksOfAgent(outputs);
+
   const loadedFiles = new Map();
-  for (const [target, loaded] of chunksLoadedBefore(outputs, entries)) {
+  for (const [target, before] of chunksLoadedBefore(outputs, entries)) {
+    // Whoever needs one of the small chunks gets all of them, so that they merge.
+    const needed = before.union(chunksLoadedWith(outputs, target));
+    const getsSmallChunks = needed.has(runtimeChunk) && !needed.isDisjointFrom(smallChunks);
+    const loaded = getsSmallChunks ? before.union(smallChunks) : before;
     // A library's files are reached through ours.
     const files = [...loaded].flatMap((chunk) => Object.keys(outputs[chunk].inputs)).filter((file) => file.endsWith(".ts"));
     loadedFiles.set(resolve(outputs[target].entryPoint), files);
   }
   return { ...options, plugins: [importLoadedFiles(loadedFiles), ...plugins] };
+}
+
+function entryChunkOf(outputs, file) {
+  return Object.keys(outputs).find((chunk) => outputs[chunk].entryPoint === file);
+}
+
+/** Returns the small chunks of the core that every agent loads, and that import no large one. */
+function smallChunksOfAgent(outputs) {
+  const loadedWith = (file) => chunksLoadedWith(outputs, entryChunkOf(outputs, file));
+  const ofCommands = loadedWith("adapters/runtimes/node/main.ts");
+  const ofAgent = loadedWith("adapters/composition/presets.ts").union(loadedWith("adapters/composition/run-agent.ts"));
+  const isSmall = (chunk) => {
+    const { bytes, inputs } = outputs[chunk];
+    return bytes <= smallChunkBytesMax && Object.keys(inputs).every((file) => file.startsWith("core/"));
+  };
+  const importsOnlySmall = (chunk) => chunksLoadedWith(outputs, chunk).difference(ofCommands).values().every(isSmall);
+  return new Set([...ofAgent.difference(ofCommands)].filter((chunk) => hasCode(outputs[chunk]) && importsOnlySmall(chunk)));
 }
 
 /**
@@ -122,8 +169,12 @@ function importsOf(output, wantedKind) {
   return output.imports.filter(({ kind, external }) => kind === wantedKind && !external).map(({ path }) => path);
 }
 
-function isEmpty({ imports, inputs }) {
-  return imports.length === 0 && Object.values(inputs).every(({ bytesInOutput }) => bytesInOutput === 0);
+function hasCode({ inputs }) {
+  return Object.values(inputs).some(({ bytesInOutput }) => bytesInOutput > 0);
+}
+
+function isEmpty(output) {
+  return output.imports.length === 0 && !hasCode(output);
 }
 
 /**

@@ -1,5 +1,5 @@
 /** A client agent runs on every machine, so it should load no code that only a server needs. */
-import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
@@ -50,6 +50,13 @@ describe("the code of a client agent", () => {
     assert.equal((await client.request("GET", "/v1/kv/a?raw")).body, "1");
     await client.stop();
     await server.stop();
+  });
+
+  it("`consul validate` checks a client agent's file without the chunks of a server and of the client library", async () => {
+    const file = join(temporaryFolder(), "client.json");
+    writeFileSync(file, JSON.stringify({ data_dir: temporaryFolder(), bind_addr: "127.0.0.1" }));
+    const { code, stderr } = await run(buildWithout([...unneeded, "adapters/client/mesh/client.ts"]), ["validate", file]);
+    assert.equal(code, 0, stderr);
   });
 
   it("a short command runs without the chunks of the container, the agent, the HTTP server and the resolver", async (test) => {

@@ -32,13 +32,17 @@ export function goQuote(text: string): string {
 
 /** Like {@link goQuote} without its limit, for text that a program reads. */
 export function goQuoteWhole(text: string): string {
-  return `"${text.replace(/["\\]|[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/gu, goEscape)}"`;
+  return `"${escapeUnprintable(text.replace(/["\\]/g, goEscape))}"`;
 }
 
 /** Escapes the same characters as {@link goQuote}, but leaves quotes and backslashes alone. */
 export function escapeUnprintable(text: string): string {
-  return text.replace(/[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/gu, goEscape);
+  return text.replace(beyondPrintableAscii, (run) => run.replace(unprintable, goEscape));
 }
+
+const beyondPrintableAscii = /[^ -~]+/g;
+/** Its first use takes milliseconds to compile, which most commands need not spend. */
+const unprintable = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/gu;
 
 function goEscape(character: string): string {
   const escaped = escapes[character];

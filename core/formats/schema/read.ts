@@ -15,6 +15,15 @@ type FieldReader<Source> = (shape: Shape, name: string) => (source: Source) => u
 
 /** Used for both JSON and msgpack. `fieldReader` returns a function that reads one source field. */
 export function recordReader<Row, Source>(struct: RecordShape<Row>, fieldReader: FieldReader<Source>): (source: Source) => Row {
+  // Readers are defined when their module loads, and most processes use few of them.
+  let read: ((source: Source) => Row) | undefined;
+  return (source) => {
+    read ??= buildReader(struct, fieldReader);
+    return read(source);
+  };
+}
+
+function buildReader<Row, Source>(struct: RecordShape<Row>, fieldReader: FieldReader<Source>): (source: Source) => Row {
   const steps = propertyReaders(struct, fieldReader).map(({ key, shape, read }) => ({
     key,
     read,

@@ -29,10 +29,11 @@ const inString = 2;
 const separators = ["{", ",", '",'] as const;
 const endings = ["{}", "}", '"}'] as const;
 
-/** Call this once, and keep the function. */
+/** Call this once, and keep the function. It reads the table at its first use. */
 export function jsonWriter<Row>(struct: RecordShape<Row>): (row: Row) => string {
-  const steps = fieldWriters(struct);
+  let steps: ReturnType<typeof fieldWriters> | undefined;
   return (row) => {
+    steps ??= fieldWriters(struct);
     let json = "";
     let state: 0 | 1 | 2 = atStart;
     for (const step of steps) {
