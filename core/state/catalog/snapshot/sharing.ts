@@ -16,10 +16,14 @@ export function reuseEqual<Value>(fresh: Value, held: unknown): Value {
   const names = Object.keys(fresh);
   const heldNames = Object.keys(held);
   let isEqual = names.length === heldNames.length;
-  for (const [at, name] of names.entries()) {
+  for (let at = 0; at < names.length; at++) {
+    const name = names[at] as string;
+    const isInPlace = name === heldNames[at];
+    const heldMember = held[name];
     // An assignment to "__proto__" would not set a member.
-    if (name !== "__proto__" && Object.hasOwn(held, name)) (fresh as Members)[name] = reuseEqual(fresh[name], held[name]);
-    isEqual &&= name === heldNames[at] && Object.is(fresh[name], held[name]);
+    const canShare = typeof heldMember !== "number" && name !== "__proto__" && (isInPlace || Object.hasOwn(held, name));
+    if (canShare) (fresh as Members)[name] = reuseEqual(fresh[name], heldMember);
+    isEqual &&= isInPlace && Object.is(fresh[name], heldMember);
   }
   return isEqual ? (held as Value) : fresh;
 }
