@@ -96,6 +96,7 @@ const pieceBytesMin = 32 * 1024;
 const shortMax = 128;
 /** Maps with at most this many keys are searched linearly. Larger ones use a hash table. */
 const comparedKeysMax = 32;
+const nonAscii = /[\u0080-\uffff]/;
 
 /**
  * Throws `Malformed` only for nesting beyond `depthMax`. Everything else that the type allows can
@@ -537,21 +538,27 @@ export class LazyDecodedMap implements ValueMap {
     return this.entries();
   }
 
-  /** The first slot of the entry, or -1 if there is none. Undefined if `#asMap` is needed. */
+  /**
+   * The first slot of the entry, or -1 if there is none. Undefined if `#asMap` is needed: only
+   * ASCII has the same code units as bytes.
+   */
   #find(key: string): number | undefined {
     const { input, slots } = this;
     const { length } = key;
     if (slots.length > comparedKeysMax * entrySlots) return undefined;
-    // Only ASCII has the same code units as bytes.
-    for (let index = 0; index < length; index++) if (key.charCodeAt(index) > 127) return undefined;
     for (let at = slots.length - entrySlots; at >= 0; at -= entrySlots) {
       if (slots[at + 1] !== length) continue;
       const start = slots[at] as number;
       let equal = 0;
-      while (equal < length && input[start + equal] === key.charCodeAt(equal)) equal++;
-      if (equal === length) return at;
+      let bits = 0;
+      for (; equal < length; equal++) {
+        const code = key.charCodeAt(equal);
+        if (input[start + equal] !== code) break;
+        bits |= code;
+      }
+      if (equal === length) return bits < 128 ? at : undefined;
     }
-    return -1;
+    return nonAscii.test(key) ? undefined : -1;
   }
 
   #keyAt(at: number): string {
