@@ -23,12 +23,20 @@ export function* visitAll<Item>(items: Iterable<Item>, visit: (item: Item) => vo
   }
 }
 
-/** The items that `matches` selects. Pauses after each, because one test may take milliseconds. */
-export function* filterInSteps<Item>(items: readonly Item[], matches: (item: Item) => boolean): Steps<Item[]> {
+/**
+ * The items that `matches` selects. By default it pauses after each, because a caller's filter may
+ * take milliseconds for one.
+ */
+export function* filterInSteps<Item>(
+  items: readonly Item[],
+  matches: (item: Item) => boolean,
+  itemsBetweenPauses = 1,
+): Steps<Item[]> {
   const found: Item[] = [];
+  let tested = 0;
   for (const item of items) {
     if (matches(item)) found.push(item);
-    yield;
+    if (++tested % itemsBetweenPauses === 0) yield;
   }
   return found;
 }

@@ -300,9 +300,10 @@ function withNode(tables: Tables, service: ServiceRecord): ServiceInstance | und
 
 /** The node's checks come first, then the service's. */
 function withChecks(tables: Tables, { node, service }: ServiceInstance): CheckServiceNode {
-  const ofNode = tables.checks.by("instance", caseInsensitiveKey(service.node), "");
-  const ofService = tables.checks.by("instance", caseInsensitiveKey(service.node), caseInsensitiveKey(service.id));
-  return { node, service, checks: [...ofNode, ...ofService] };
+  const nodeKey = caseInsensitiveKey(service.node);
+  const ofNode = tables.checks.by("instance", nodeKey, "");
+  const ofService = tables.checks.by("instance", nodeKey, caseInsensitiveKey(service.id));
+  return { node, service, checks: ofNode.concat(ofService) };
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { rejected } from "../../../base/errors/errors.ts";
 import { filterBudget } from "../../../scheduling/limits/step-budget.ts";
-import { filterInSteps, type Steps, sortInSteps } from "../../../scheduling/limits/steps.ts";
+import { filterInSteps, rowsBetweenPauses, type Steps, sortInSteps } from "../../../scheduling/limits/steps.ts";
 import { intentionMatchNamesMax, singleTurnRowsMax } from "../../../scheduling/limits/work-limits.ts";
 import { byPrecedence, exactAndWildcardEnds, toLegacyIntention } from "../../connect/intentions.ts";
 import { findIntention, hasMoreIntentionsThan, intentionBetween, intentionsByExactName } from "../apply/intentions.ts";
@@ -47,8 +47,9 @@ export function intentions(
   const { filter = "", isLegacy } = query;
   function* select(): Steps<QueryResults["intentions"]> {
     const matches = compileFilter(filter, intentionFields, filterBudget(tables.isFrozen));
-    let shown = yield* seenBy(isLegacy, tables.intentions.rows());
-    if (resultFilter !== undefined) shown = yield* filterInSteps(shown, (row) => resultFilter.intention(row));
+    // This index is nearly in the order of precedence, which leaves little work for the sort.
+    let shown = yield* seenBy(isLegacy, tables.intentions.by("source"));
+    if (resultFilter !== undefined) shown = yield* filterInSteps(shown, (row) => resultFilter.intention(row), rowsBetweenPauses);
     if (matches !== undefined) shown = yield* filterInSteps(shown, matches);
     return yield* sortInSteps(shown, byPrecedence);
   }

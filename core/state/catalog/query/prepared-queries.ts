@@ -95,8 +95,9 @@ function* ranked(
   const own = caseInsensitiveKey(origin);
   const found: DistanceRankedInstance[] = [];
   yield* visitAll(instances, (instance) => {
-    const node = caseInsensitiveKey(instance.node.node);
-    found.push({ instance, rank: node === own ? -1 : Math.min(distances?.get(node) ?? 0, Number.MAX_VALUE) });
+    const isOrigin = caseInsensitiveKey(instance.node.node) === own;
+    const distance = distances?.[found.length] ?? 0;
+    found.push({ instance, rank: isOrigin ? -1 : Math.min(distance, Number.MAX_VALUE) });
   });
   return near === "" ? found : yield* sortInSteps(found, (left, right) => left.rank - right.rank);
 }
@@ -113,6 +114,8 @@ function matcherOf(criteria: ServiceQuery): (instance: CheckServiceNode) => bool
   return ({ node, service, checks }) => {
     if (checks.some(({ status, checkId }) => fails(status) && !ignored.has(checkId))) return false;
     if (!matchesNodeMeta(node, ofNode) || !matchesNodeMeta(service, ofService)) return false;
+    if (tags.length === 0) return true;
+
     const own = new Set(service.tags.map((tag) => tag.toLowerCase()));
     return required.every((tag) => own.has(tag)) && ![...own].some((tag) => banned.has(tag));
   };

@@ -4,7 +4,7 @@
 
 import type { RecordShape } from "../../../formats/schema/table.ts";
 import { filterBudget } from "../../../scheduling/limits/step-budget.ts";
-import { filterInSteps, type Steps, sortInSteps } from "../../../scheduling/limits/steps.ts";
+import { filterInSteps, rowsBetweenPauses, type Steps, sortInSteps } from "../../../scheduling/limits/steps.ts";
 import { distance } from "../apply/coordinates.ts";
 import { compileFilter } from "../filter/filter.ts";
 import type { FilterAndSortOptions } from "../model/queries.ts";
@@ -31,7 +31,8 @@ export function* filterAndSortRows<Row>(
   resultFilter: ResultFilter | undefined,
 ): Steps<readonly Row[]> {
   const matches = compileFilter(selection.filter ?? "", fields, filterBudget(tables.isFrozen));
-  let selected = resultFilter === undefined ? rows : yield* filterInSteps(rows, (row) => isShown(row, resultFilter));
+  let selected = rows;
+  if (resultFilter !== undefined) selected = yield* filterInSteps(rows, (row) => isShown(row, resultFilter), rowsBetweenPauses);
   const nodeMeta = Object.entries(selection.nodeMeta ?? {});
   if (nodeMeta.length > 0) {
     selected = yield* filterInSteps(selected, (row) => {
@@ -40,14 +41,16 @@ export function* filterAndSortRows<Row>(
     });
   }
   if (matches !== undefined) selected = yield* filterInSteps(selected, matches);
-  const away = yield* distancesFrom(tables, selection.near ?? "", selected, nodeOf, resultFilter);
-  if (away === undefined) return selected;
-  const key = (row: Row): number => away.get(caseInsensitiveKey(nodeOf(row))) as number;
-  return yield* sortInSteps(selected, (left, right) => {
-    const near = key(left);
-    const far = key(right);
+  if (!selection.near) return selected;
+
+  const distances = yield* distancesFrom(tables, selection.near, selected, nodeOf, resultFilter);
+  if (distances === undefined) return selected;
+  const order = yield* sortInSteps([...selected.keys()], (left, right) => {
+    const near = distances[left] as number;
+    const far = distances[right] as number;
     return near < far ? -1 : near > far ? 1 : 0;
   });
+  return order.map((at) => selected[at] as Row);
 }
 
 export function matchesNodeMeta(
@@ -67,8 +70,8 @@ export function tagsMatcher(wanted: readonly string[]): (tags: readonly string[]
 }
 
 /**
- * The distance from the node `origin` to the nodes of `rows`, by their folded names. It is infinite
- * for a node without a coordinate. Undefined if `origin` is "" or has no coordinate.
+ * The distance from the node `origin` to the node of each row, in the order of `rows`. It is
+ * infinite for a node without a coordinate. Undefined if `origin` is "" or has none.
  */
 export function* distancesFrom<Row>(
   tables: Tables,
@@ -76,21 +79,25 @@ export function* distancesFrom<Row>(
   rows: readonly Row[],
   nodeOf: (row: Row) => string,
   resultFilter: ResultFilter | undefined,
-): Steps<ReadonlyMap<string, number> | undefined> {
+): Steps<readonly number[] | undefined> {
   if (origin === "") return undefined;
   // An order by distance would reveal where a hidden node is.
   if (resultFilter?.visibility.shows("node", tables.nodes.get(caseInsensitiveKey(origin))?.node ?? origin) === false)
     return undefined;
   const from = tables.coordinates.rows(caseInsensitiveKey(origin));
   if (from.length === 0) return undefined;
-  const away = new Map<string, number>();
+
+  const byNode = new Map<string, number>();
+  const distances: number[] = [];
   for (const row of rows) {
     const node = caseInsensitiveKey(nodeOf(row));
-    if (away.has(node)) continue;
-    yield;
-    const coordinateEntry = tables.coordinates.rows(node).find((entry) => from.some((own) => own.segment === entry.segment));
-    const start = from.find((own) => own.segment === coordinateEntry?.segment);
-    away.set(node, distance(start?.coordinate, coordinateEntry?.coordinate));
+    if (!byNode.has(node)) {
+      yield;
+      const end = tables.coordinates.rows(node).find((entry) => from.some((own) => own.segment === entry.segment));
+      const start = from.find((own) => own.segment === end?.segment);
+      byNode.set(node, distance(start?.coordinate, end?.coordinate));
+    }
+    distances.push(byNode.get(node) as number);
   }
-  return away;
+  return distances;
 }

@@ -87,7 +87,7 @@ export class Table<Row, Index extends string = never> {
 
   /** The rows whose key starts with these parts, in key order. All rows when there are no parts. */
   rows(...parts: readonly string[]): Row[] {
-    return this.#rows.valuesOf(parts.length === 0 ? "" : `${parts.join("\0")}\0`);
+    return this.#rows.valuesOf(prefixOf(parts));
   }
 
   /** Like {@link rows}, but `prefix` may end within a part. */
@@ -95,13 +95,13 @@ export class Table<Row, Index extends string = never> {
     return this.#rows.valuesOf(prefix);
   }
 
-  /** The rows that `index` has under these parts, in key order. */
+  /** The rows that `index` has under these parts, in key order. Without parts, all its rows. */
   by(index: Index, ...parts: readonly string[]): Row[] {
-    return this.#index(index).valuesOf(`${parts.join("\0")}\0`);
+    return this.#index(index).valuesOf(prefixOf(parts));
   }
 
   hasBy(index: Index, ...parts: readonly string[]): boolean {
-    return this.#index(index).hasPrefix(`${parts.join("\0")}\0`);
+    return this.#index(index).hasPrefix(prefixOf(parts));
   }
 
   /** The number of different keys in `index`. Skips the rows that share one. */
@@ -125,7 +125,7 @@ export class Table<Row, Index extends string = never> {
     if (this.#rows.size <= rowsMax) return false;
     let rows = 0;
     const searched = index === undefined ? this.#rows : this.#index(index);
-    searched.scan(`${parts.join("\0")}\0`, () => ++rows <= rowsMax);
+    searched.scan(prefixOf(parts), () => ++rows <= rowsMax);
     return rows > rowsMax;
   }
 
@@ -133,7 +133,7 @@ export class Table<Row, Index extends string = never> {
   first(rowsMax: number, index: Index | undefined, ...parts: readonly string[]): Row[] {
     const rows: Row[] = [];
     const searched = index === undefined ? this.#rows : this.#index(index);
-    if (rowsMax > 0) searched.scan(`${parts.join("\0")}\0`, (_key, row) => rows.push(row) < rowsMax);
+    if (rowsMax > 0) searched.scan(prefixOf(parts), (_key, row) => rows.push(row) < rowsMax);
     return rows;
   }
 
@@ -172,6 +172,12 @@ export class Table<Row, Index extends string = never> {
       else if (now !== undefined) rows.set(`${now}\0${key}`, after as Row);
     }
   }
+}
+
+function prefixOf(parts: readonly string[]): string {
+  let prefix = "";
+  for (const part of parts) prefix += `${part}\0`;
+  return prefix;
 }
 
 /** Keeps a part from looking like two. Apart from U+0001, this preserves the order. */
