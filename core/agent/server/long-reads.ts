@@ -178,22 +178,10 @@ export class LargeReadQueue {
     const woken = catalog.watches.follow(watchTopics);
     job.follower = catalog.watches.follow([...watchTopics, ...invalidationTopics]);
     try {
-      let index: LogIndex = 0;
-      let found = false;
-      const all = long.items();
-      // A generator would allocate for each row that it passes on.
-      const items = Iterator.from({
-        next() {
-          const next = all.next();
-          if (next.done === true) index = next.value ?? index;
-          else found ||= next.value !== undefined;
-          return next;
-        },
-      });
-      const meta = (): ReadMeta => withFilteredFlag(long.isFiltered?.(), this.#options.meta(index));
-      const rendered = await inTurns(clock, renderInSteps(request, items, meta), () => this.#requireWaiter(job));
+      const metaAt = (index: LogIndex): ReadMeta => withFilteredFlag(long.isFiltered?.(), this.#options.meta(index));
+      const result = await inTurns(clock, renderInSteps(request, long.items(), metaAt), () => this.#requireWaiter(job));
       const state = { current: !woken.changed, fresh: !job.follower.changed };
-      return this.#made(request, { index, found, meta: meta(), rendered, watchTopics, invalidationTopics, ...state });
+      return this.#made(request, { ...result, meta: metaAt(result.index), watchTopics, invalidationTopics, ...state });
     } finally {
       long.release();
       woken.close();
@@ -236,13 +224,23 @@ export class LargeReadQueue {
 }
 
 /** An answer without items is rendered as a short one, so it does not reveal that it hides many. */
-function* renderInSteps(request: Job["request"], items: IteratorObject<unknown>, meta: () => ReadMeta): Steps<object> {
+function* renderInSteps(
+  request: Job["request"],
+  items: Generator<unknown, LogIndex>,
+  metaAt: (index: LogIndex) => ReadMeta,
+): Steps<Pick<RenderedResult, "index" | "found" | "rendered">> {
   let first = items.next();
   for (; first.done !== true && first.value === undefined; first = items.next()) yield;
-  if (first.done === true) return request.render(resultFromItems(request.query.kind, []), meta());
-  const all = (function* () {
+  if (first.done === true) {
+    const rendered = request.render(resultFromItems(request.query.kind, []), metaAt(first.value));
+    return { index: first.value, found: false, rendered };
+  }
+
+  let index: LogIndex = 0;
+  function* all(): Generator<unknown> {
     yield first.value;
-    yield* items;
-  })();
-  return yield* (request.renderLong as NonNullable<typeof request.renderLong>)(all as never, meta);
+    index = yield* items;
+  }
+  const rendered = yield* (request.renderLong as NonNullable<typeof request.renderLong>)(all() as never, () => metaAt(index));
+  return { index, found: true, rendered };
 }
