@@ -177,12 +177,12 @@ export function neverNil<Item>(shape: ShapeOf<readonly Item[]>): ShapeOf<readonl
   return { ...shape, isOptional: true, storedAs: shape, finish: (items?: readonly Item[]) => items ?? [] };
 }
 
+const zeros = { string: "", duration: "0s", bool: false, int: 0, uint: 0, uint64: 0, millis: 0, uint32: 0, float32: 0 };
+
 /** The value that Go has for an absent field. */
 export function zeroOf({ kind, isOptional }: Shape): null | string | number | boolean | Record<string, never> {
   if (isOptional || kind === "list" || kind === "map" || kind === "any" || kind === "time") return null;
-  return { struct: {}, string: "", duration: "0s", bool: false, int: 0, uint: 0, uint64: 0, millis: 0, uint32: 0, float32: 0 }[
-    kind
-  ];
+  return kind === "struct" ? {} : zeros[kind];
 }
 
 /** "MutualTLSMode" becomes "mutual_tls_mode". */

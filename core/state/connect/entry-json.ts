@@ -6,7 +6,7 @@ import { assert } from "../../base/errors/errors.ts";
 import type { Millis } from "../../base/types/ids.ts";
 import type { Json, JsonObject } from "../../base/types/json.ts";
 import { parseDuration } from "../../formats/go/duration.ts";
-import { jsonArray, jsonBase64, jsonMap, jsonObject, jsonWithSortedKeys } from "../../formats/go/json-write.ts";
+import { jsonArray, jsonBase64, jsonMap, jsonWithSortedKeys } from "../../formats/go/json-write.ts";
 import { type Shape, zeroOf } from "../../formats/schema/schema.ts";
 
 /** `value` is in the stored form. */
@@ -18,9 +18,15 @@ export function stringifyByShape(shape: Shape, value: Json = zeroOf(shape)): str
   if (shape.shownAs === "nanoseconds") return String(Math.round(millisOf(value) * 1e6));
   if (shape.shownAs === "base64") return jsonBase64(utf8(value as string));
   if (shape.kind !== "struct") return jsonWithSortedKeys(value);
-  const members = value as JsonObject;
-  const shown = Object.entries(shape.fields).filter(([name, field]) => field.isAlwaysShown || members[name] !== undefined);
-  return jsonObject(Object.fromEntries(shown.map(([name, field]) => [name, stringifyByShape(field, members[name])])));
+
+  let json = "";
+  for (const name of Object.keys(shape.fields)) {
+    const field = shape.fields[name] as Shape;
+    const member = (value as JsonObject)[name];
+    if (member === undefined && !field.isAlwaysShown) continue;
+    json += `${json === "" ? "" : ","}"${name}":${stringifyByShape(field, member)}`;
+  }
+  return `{${json}}`;
 }
 
 export function millisOf(storedDuration: Json): Millis {

@@ -2,8 +2,8 @@ import { utf8 } from "../../../../core/base/bytes.ts";
 import { Fields } from "../../../../core/formats/codec/fields.ts";
 import { decode, encode } from "../../../../core/formats/codec/msgpack.ts";
 import { jsonReader } from "../../../../core/formats/schema/read.ts";
-import { computed, int, type Shape, type StructShape, text } from "../../../../core/formats/schema/schema.ts";
-import { defineRecord, embedded, field, mapFields } from "../../../../core/formats/schema/table.ts";
+import { computed, duration, int, type Shape, type StructShape, text } from "../../../../core/formats/schema/schema.ts";
+import { defineRecord, embedded, field, mapFields, omitEmpty } from "../../../../core/formats/schema/table.ts";
 import { invalidProperty } from "../../../../core/formats/schema/validate.ts";
 import { jsonWriter } from "../../../../core/formats/schema/write-json.ts";
 import { decodeDraft, encodeDraft } from "../../../../core/interfaces/endpoints/wire/acl.ts";
@@ -48,6 +48,16 @@ describe("defineRecord", () => {
 
   it("JSON has embedded and computed fields beside the others, in the given order", () => {
     assert.equal(jsonWriter(shape)({ name: "a", ends: { low: 1, high: 4 } }), '{"Width":3,"Low":1,"High":4,"Name":"a"}');
+  });
+
+  it("JSON has the right commas and quotes for each mix of set, empty and absent fields", () => {
+    const columns = { a: omitEmpty("A", text), b: field("B", text), c: field("C", int), d: omitEmpty("D", duration) };
+    const write = jsonWriter<object>(defineRecord("", columns) as StructShape);
+    for (const a of [undefined, "", "x"])
+      for (const b of [undefined, "", '"', 7])
+        for (const c of [undefined, 0, 1])
+          for (const d of [undefined, "0s"])
+            assert.equal(write({ a, b, c, d }), JSON.stringify({ A: a || undefined, B: b ?? "", C: c ?? 0, D: d }));
   });
 
   it("a reader builds a record in the order of the columns, without the computed fields", () => {
