@@ -25,6 +25,7 @@ import { PreviousHolders } from "./previous-holders.ts";
 import { Semaphore } from "./semaphore.ts";
 
 const releaseAttemptsMax = 12;
+const refusedTtlPattern = /Invalid Session TTL/;
 
 export interface AcquireOptions extends Pick<Contender, "conflict"> {
   /** The lock's keys are below this prefix. */
@@ -42,7 +43,7 @@ export interface AcquireOptions extends Pick<Contender, "conflict"> {
   readonly deadline?: Millis;
   /**
    * Says whether the waiting goes on after a failure. It always does after a 429. Other failures
-   * before the first session end it, because Consul also answers a wrong TTL with 500.
+   * before the first session end it, because Consul also answers a wrong request with 500.
    */
   mayRetry(error: unknown): boolean;
   /** Is called with each new session. */
@@ -75,13 +76,21 @@ export async function acquireLock(agent: LockAgent, options: AcquireOptions): Pr
   const behavior = limit > 1 ? "delete" : undefined;
   let hasHadSession = false;
 
+  /** Servers refuse a TTL with 500, which callers would take for a failure that passes. */
+  function explainRefusedTtl(error: unknown): never {
+    const { message } = error as Error;
+    if (!refusedTtlPattern.test(message)) throw error;
+    throw conflict({ message, explanation: `The lock's ttl is below the servers' session_ttl_min. Raise it: ${message}` });
+  }
+
   if (ownKey !== undefined && limit === 1) {
     await retry(agent, () => refuseData({ agent, conflict }, ownKey.key, stop), { stop, deadline });
   }
 
   // A contender whose lease ends goes on waiting with a new one.
   do {
-    const create = () => startLease(agent, { name: sessionName, ttl, behavior, cancel: stop, purpose: "create session" });
+    const session = { name: sessionName, ttl, behavior, cancel: stop, purpose: "create session" } as const;
+    const create = () => startLease(agent, session).catch(explainRefusedTtl);
     const lease = await retry(agent, create, { stop, deadline, mayRetry: (error) => hasHadSession && options.mayRetry(error) });
     if (lease === undefined) break;
     hasHadSession = true;

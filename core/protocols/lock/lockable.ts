@@ -50,7 +50,7 @@ export interface Contender {
   readonly previousHolders: PreviousHolders;
   /** Is stored while the lock is held. */
   readonly value: Uint8Array<ArrayBuffer> | undefined;
-  /** Creates the error for a key that is used in another way. */
+  /** Creates the error for a key that is used in another way, or for a TTL that is refused. */
   conflict(conflict: Conflict): Error;
 }
 

@@ -299,6 +299,10 @@ const cases: Record<string, (consul: BasicClient, address: string) => Promise<vo
     );
   },
 
+  async "proconsul/client lock() rejects a ttl below session_ttl_min as a bad request"(consul) {
+    same(await codeOf(consul.lock("brief", () => {}, { ttl: "50ms" })), "bad-request");
+  },
+
   async "proconsul/client lock() stays held until cancelled work settles, and is released when the work throws"(consul) {
     const cancel = new AbortController();
     const tryOnce = () => codeOf(consul.lock("once", () => {}, { ...lasting, wait: 0 }));
