@@ -74,7 +74,7 @@ function headLines(response: { readonly status: number; readonly headers: readon
   const { headers } = response;
   for (let at = 0; at + 1 < headers.length; at += 2) {
     const value = headers[at + 1] as string;
-    assert(headerValue.test(value), "a header's value has no line break in it");
+    assert(isHeaderValue(value), "a header's value has no line break in it");
     head += `${headers[at]}: ${value}\r\n`;
   }
   return head + dateLine();
@@ -96,7 +96,13 @@ function statusLine(status: number): string {
  * A peer may control the value. With a line break in it, the peer could add headers, or a whole
  * response.
  */
-const headerValue = /^[\t\x20-\x7e\x80-\xff]*$/;
+function isHeaderValue(value: string): boolean {
+  for (let at = 0; at < value.length; at++) {
+    const code = value.charCodeAt(at);
+    if (code < 32 ? code !== 9 : code === 127 || code > 255) return false;
+  }
+  return true;
+}
 
 let dateSecond = -1;
 let date = "";
