@@ -72,6 +72,8 @@ export class StateMachine implements SnapshottableFsm {
   #waking = false;
   /** The last snapshot's actual size minus the catalog's estimate of it, in bytes. */
   #estimateError = 0;
+  /** Each write asks for this three times. Undefined after a change of the catalog. */
+  #snapshotBytes: number | undefined;
 
   constructor({ catalog, clock, metrics, skippedEntries = [], onSkipped }: StateMachineOptions) {
     this.catalog = catalog;
@@ -140,6 +142,7 @@ export class StateMachine implements SnapshottableFsm {
    * Frees the memory of deleted keys in short turns, without relying on later commands to do so.
    */
   #sweep(): void {
+    this.#snapshotBytes = undefined;
     if (this.#sweeping || !this.catalog.sweep()) return;
     this.#sweeping = true;
     runSoon(this.#clock, () => {
@@ -164,14 +167,18 @@ export class StateMachine implements SnapshottableFsm {
   /** About the size that a snapshot would have now. It is exact just after one. */
   get snapshotBytes(): number {
     const { catalog } = this;
-    return Math.max(catalog.estimatedSnapshotBytes + this.#estimateError, catalog.unsharedBytes.values);
+    this.#snapshotBytes ??= Math.max(catalog.estimatedSnapshotBytes + this.#estimateError, catalog.unsharedBytes.values);
+    return this.#snapshotBytes;
+  }
+
+  #setEstimateError(bytes: number): void {
+    this.#estimateError = bytes;
+    this.#snapshotBytes = undefined;
   }
 
   capture(): AsyncIterable<Bytes> {
     const estimate = this.catalog.estimatedSnapshotBytes;
-    return givingWay(this.#clock, this.catalog.snapshot(), (bytes) => {
-      this.#estimateError = bytes - estimate;
-    });
+    return givingWay(this.#clock, this.catalog.snapshot(), (bytes) => this.#setEstimateError(bytes - estimate));
   }
 
   async restore(content: AsyncIterable<Bytes>): Promise<void> {
@@ -182,7 +189,7 @@ export class StateMachine implements SnapshottableFsm {
       bytes += chunk.length;
     }
     restoring.finish();
-    this.#estimateError = bytes - this.catalog.estimatedSnapshotBytes;
+    this.#setEstimateError(bytes - this.catalog.estimatedSnapshotBytes);
     this.#assembler.reset();
     if (!this.#waking) this.#wake();
   }
