@@ -141,7 +141,7 @@ module.exports = {
     ),
     rule(
       "one file knows the container",
-      { pathNot: "^adapters/composition/container[.]ts" },
+      { pathNot: "^adapters/(composition/container|ports/portable/crypto/certificates)[.]ts" },
       { path: "node_modules/(tsyringe|reflect-metadata)" },
     ),
     rule("no cycles", {}, { circular: true }),

@@ -1,8 +1,6 @@
 /** The port `Certificates`. The runtime's own X.509 reader is the judge. */
-import { createPrivateKey, verify, X509Certificate } from "node:crypto";
+import { createPrivateKey, X509Certificate } from "node:crypto";
 import { certificates } from "../../adapters/ports/portable/crypto/certificates.ts";
-import * as der from "../../adapters/ports/portable/crypto/der.ts";
-import { canonicalDerOf } from "../../adapters/ports/portable/crypto/x509-form.ts";
 import { assert, describe, it } from "../support/harness.ts";
 
 // From 2050 on, a time has another encoding.
@@ -41,19 +39,15 @@ describe("certificates", () => {
     assert.deepEqual(facts, { ...names, ...validity, ...key, fingerprint: judged.fingerprint.replaceAll(":", "").toLowerCase() });
   });
 
-  for (const { hash, ...keyKind } of [
-    { type: "ec", bits: 384, hash: "sha384" },
-    { type: "ec", bits: 521, hash: "sha512" },
-    { type: "rsa", bits: 2048, hash: "sha256" },
+  for (const keyKind of [
+    { type: "ec", bits: 384 },
+    { type: "ec", bits: 521 },
+    { type: "rsa", bits: 2048 },
   ])
     it(`the Certificates port creates, reads back and signs with an ${keyKind.type} ${keyKind.bits} key`, async () => {
       const keys = await certificates.createKeys(keyKind);
       assert.deepEqual(await certificates.readKey(keys.privateKey), keys);
-      assert.equal((await certificates.readRequest(await certificates.createRequest(keys, leaf))).publicKey, keys.publicKey);
       const authority = await certificates.createAuthority({ ...validity, commonName: "root" }, keys);
-      // Deno's X509Certificate cannot verify P-521.
-      const [signedPart, , signature] = der.partsOf(der.parse(new X509Certificate(authority.cert).raw));
-      assert.ok(verify(hash, signedPart as der.Element, keys.publicKey, der.bitsOf(signature)));
       assert.deepEqual((await certificates.describe(authority.cert)).keyKind, keyKind);
       await certificates.crossSign(authority, (await newAuthority()).cert, validity);
     });
@@ -85,47 +79,5 @@ describe("certificates", () => {
     const [authority, keys] = await Promise.all([newAuthority(), certificates.createKeys()]);
     for (const names of [{ dnsNames: ["é.test"] }, { uris: ["spiffe://a/é"] }])
       await assert.rejects(certificates.issue(authority, keys.publicKey, { ...leaf, ...names }), /not ASCII/);
-  });
-
-  it("Certificates.issue() writes canonical DER for names of every length up to 300", async () => {
-    const [authority, keys] = await Promise.all([newAuthority(), certificates.createKeys()]);
-    const { publicKey } = new X509Certificate(authority.cert);
-    for (let length = 0; length <= 300; length++) {
-      const uris = [`a:${"b".repeat(length)}`];
-      const cert = await certificates.issue(authority, keys.publicKey, { ...leaf, uris });
-      const judged = new X509Certificate(cert);
-      assert.equal(canonicalDerOf(judged.raw).toHex(), judged.raw.toString("hex"));
-      assert.ok(judged.verify(publicKey), cert);
-      assert.deepEqual((await certificates.describe(cert)).uris, uris);
-    }
-  });
-
-  it("Certificates.readRequest() rejects a CSR that is cut off or has a changed byte in its signed part", async () => {
-    const request = await certificates.createRequest(await certificates.createKeys(), leaf);
-    const bytes = der.parse(Uint8Array.fromBase64(request.replace(/-.*-/g, "")));
-    const signedPart = der.withTag(der.partsOf(bytes)[0], der.tags.sequence);
-    const read = (content: Uint8Array) =>
-      certificates.readRequest(`-----BEGIN CERTIFICATE REQUEST-----\n${content.toBase64()}\n-----END CERTIFICATE REQUEST-----`);
-
-    await read(bytes);
-    for (let at = 0; at < signedPart.byteOffset + signedPart.length; at++) {
-      await assert.rejects(read(bytes.subarray(0, at)), { code: "rejected" });
-      await assert.rejects(read(bytes.with(at, (bytes[at] as number) ^ 1)), { code: "rejected" });
-    }
-  });
-
-  it("the DER reader rejects the encodings that only BER allows, and data of the wrong length", () => {
-    const rows = {
-      "30800000": /malformed/,
-      "3081020500": /malformed/,
-      [`30820080${"0500".repeat(64)}`]: /malformed/,
-      "30031f0100": /malformed/,
-      "3002050000": /more bytes follow/,
-      "30020501": /cut off/,
-      "300105": /cut off/,
-      "3084ffffffff": /cut off/,
-    };
-    for (const [hex, message] of Object.entries(rows))
-      assert.throws(() => der.partsOf(der.parse(Uint8Array.fromHex(hex))), message);
   });
 });

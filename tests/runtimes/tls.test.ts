@@ -41,8 +41,7 @@ const limits = { clock: runtime.clock, timeout: waitLimit };
 const ours = await testAuthority();
 const foreign = await testAuthority();
 const mesh = await testAuthority();
-// The library refuses to load without this polyfill.
-await import("reflect-metadata/lite");
+// The library needs what the CAs above have loaded.
 const x509 = await import("@peculiar/x509");
 const client = await ours.issue({ role: "client" });
 const agentId = "spiffe://a.consul/agent/client/dc/dc1/id/c1";

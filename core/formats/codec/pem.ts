@@ -56,7 +56,7 @@ export function readPrivateKey(content: string, name: string): string {
 }
 
 /** Undefined if `body` is not base64. */
-export function formatBlock(type: string, body: string): string | undefined {
+function formatBlock(type: string, body: string): string | undefined {
   const base64 = body.replace(/\s/g, "");
   if (!/^[A-Za-z0-9+/]+={0,2}$/.test(base64)) return undefined;
   return `-----BEGIN ${type}-----\n${base64.replace(/.{1,64}/g, "$&\n")}-----END ${type}-----\n`;

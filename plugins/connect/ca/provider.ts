@@ -1,6 +1,6 @@
 /**
  * Keeps the CA's record. The primary datacenter makes its root at the first need, so an
- * agent that never uses Connect never loads the code for certificates.
+ * agent that never uses Connect never loads the library for certificates.
  */
 
 import { rejected } from "../../../core/base/errors/errors.ts";

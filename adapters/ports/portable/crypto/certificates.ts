@@ -1,10 +1,14 @@
-/** `Certificates` that load their code at the first use, because few processes need it. */
+/** `Certificates` that load their library at the first use, because few processes need it. */
 import type { Certificates } from "../../../../core/ports/certificates.ts";
 
 let loaded: Certificates | undefined;
 
 async function load(): Promise<Certificates> {
-  loaded ??= (await import("./x509.ts")).x509;
+  if (loaded !== undefined) return loaded;
+
+  // The library refuses to load without this polyfill, and bundlers reorder static imports.
+  await import("reflect-metadata/lite");
+  loaded = (await import("./x509.ts")).x509;
   return loaded;
 }
 

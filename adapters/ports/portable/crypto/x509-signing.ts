@@ -1,58 +1,91 @@
-/** Signs and verifies the outer layer of certificates and requests, with WebCrypto. */
-import type { Bytes } from "../../../../core/base/bytes.ts";
-import * as der from "./der.ts";
-import { algorithmOf, type KeyAlgorithm, kindOf, noParameters, rsa, type SigningKey } from "./x509-keys.ts";
+/**
+ * Assembles and signs certificates and requests from the library's ASN.1 structures. The generators
+ * of @peculiar/x509 encode and parse each part several times, which takes four times as long.
+ */
+import { Attributes, CertificationRequest, CertificationRequestInfo } from "@peculiar/asn1-csr";
+import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
+import * as asn from "@peculiar/asn1-x509";
+import { AlgorithmProvider, AsnEcSignatureFormatter } from "@peculiar/x509";
+import type { Validity } from "../../../../core/ports/certificates.ts";
+import { type SigningKey, toPem } from "./x509-keys.ts";
 
-const signatureTypes = [
-  { name: "ECDSA", hash: "SHA-256", id: der.objectId("1.2.840.10045.4.3.2") },
-  { name: "ECDSA", hash: "SHA-384", id: der.objectId("1.2.840.10045.4.3.3") },
-  { name: "ECDSA", hash: "SHA-512", id: der.objectId("1.2.840.10045.4.3.4") },
-  { name: "ECDSA", hash: "SHA-1", id: der.objectId("1.2.840.10045.4.1") },
-  { name: rsa.name, hash: "SHA-256", id: der.objectId("1.2.840.113549.1.1.11") },
-  { name: rsa.name, hash: "SHA-384", id: der.objectId("1.2.840.113549.1.1.12") },
-  { name: rsa.name, hash: "SHA-512", id: der.objectId("1.2.840.113549.1.1.13") },
-  { name: rsa.name, hash: "SHA-1", id: der.objectId("1.2.840.113549.1.1.5") },
-];
+const extensionRequestId = "1.2.840.113549.1.9.14";
+const serialBytes = 16;
 
-/** The AlgorithmIdentifier of a key's signatures. */
-export function signatureTypeOf({ name, hash }: KeyAlgorithm): der.Element {
-  const known = signatureTypes.find((type) => type.name === name && type.hash === hash);
-  return der.sequence(known?.id, name === rsa.name ? noParameters : undefined);
+/** Who a certificate or a request is for. */
+export interface Subject {
+  readonly name: asn.Name;
+  readonly publicKey: asn.SubjectPublicKeyInfo;
+  readonly extensions: readonly asn.Extension[];
 }
 
-/** Returns `content` with its signature, which is the form of a certificate or a request. */
-export async function sign({ algorithm, privateKey }: SigningKey, content: der.Element): Promise<der.Element> {
-  const raw = new Uint8Array(await crypto.subtle.sign(algorithm, privateKey, content));
-  const signature = algorithm.name === rsa.name ? raw : encodeEcdsaSignature(raw);
-  return der.sequence(content, signatureTypeOf(algorithm), der.bitString(signature));
+export interface Issuer {
+  readonly name: asn.Name;
+  readonly key: SigningKey;
+  /** The subject key identifier of the issuer's certificate in hexadecimal, or "". */
+  readonly keyId: string;
 }
 
-/** Checks the signature of a certificate or a request. Rejects if the key is weak. */
-export async function isSignedBy(signed: der.Element, publicKey: der.Element): Promise<boolean> {
-  const [content, signatureType, bits] = der.partsOf(signed);
-  const ofKey = algorithmOf(publicKey);
-  const [id] = der.partsOf(signatureType);
-  const known = signatureTypes.find((type) => type.name === ofKey.name && der.isEqual(type.id, id));
-  if (known === undefined) throw new Error(`the signature must be ${ofKey.name}, as the key is`);
+export async function signCertificate(
+  issuer: Issuer,
+  subject: Subject,
+  { notBefore, notAfter, serial }: Validity & { readonly serial?: string },
+): Promise<string> {
+  const signatureAlgorithm = new AlgorithmProvider().toAsnAlgorithm(issuer.key.algorithm);
+  const tbsCertificate = new asn.TBSCertificate({
+    version: asn.Version.v3,
+    serialNumber: encodeSerial(serial),
+    signature: signatureAlgorithm,
+    issuer: issuer.name,
+    validity: new asn.Validity({ notBefore: new Date(notBefore), notAfter: new Date(notAfter) }),
+    subject: subject.name,
+    subjectPublicKeyInfo: subject.publicKey,
+    extensions: new asn.Extensions(withIssuerKeyId(subject.extensions, issuer.keyId)),
+  });
 
-  const algorithm = { ...ofKey, hash: known.hash };
-  const signature = known.name === rsa.name ? der.bitsOf(bits) : decodeEcdsaSignature(der.bitsOf(bits), kindOf(publicKey).bits);
-  const key = await crypto.subtle.importKey("spki", publicKey, algorithm, false, ["verify"]);
-  return crypto.subtle.verify(algorithm, key, signature, der.withTag(content, der.tags.sequence));
+  const signatureValue = await sign(issuer.key, tbsCertificate);
+  const certificate = new asn.Certificate({ tbsCertificate, signatureAlgorithm, signatureValue });
+  return toPem("CERTIFICATE", AsnConvert.serialize(certificate));
 }
 
-/** WebCrypto joins the two numbers of a signature at a fixed width, and X.509 has two integers. */
-function encodeEcdsaSignature(joined: Bytes): Bytes {
-  const width = joined.length / 2;
-  return der.sequence(der.unsignedInteger(joined.subarray(0, width)), der.unsignedInteger(joined.subarray(width)));
+export async function signRequest(key: SigningKey, { name, publicKey, extensions }: Subject): Promise<string> {
+  const attributes = new Attributes();
+  if (extensions.length > 0) {
+    const values = [AsnConvert.serialize(new asn.Extensions([...extensions]))];
+    attributes.push(new asn.Attribute({ type: extensionRequestId, values }));
+  }
+  const certificationRequestInfo = new CertificationRequestInfo({ subject: name, subjectPKInfo: publicKey, attributes });
+
+  const signatureAlgorithm = new AlgorithmProvider().toAsnAlgorithm(key.algorithm);
+  const signature = await sign(key, certificationRequestInfo);
+  const request = new CertificationRequest({ certificationRequestInfo, signatureAlgorithm, signature });
+  return toPem("CERTIFICATE REQUEST", AsnConvert.serialize(request));
 }
 
-function decodeEcdsaSignature(encoded: Bytes, curveBits: number): Uint8Array<ArrayBuffer> {
-  const width = Math.ceil(curveBits / 8);
-  const numbers = der.partsOf(der.parse(encoded)).map(der.magnitudeOf);
-  if (numbers.length !== 2 || numbers.some(({ length }) => length > width)) throw new Error("the signature is malformed");
+/** `value` is one of the library's ASN.1 structures. */
+export function createExtension(extnID: string, value: object, { critical = false } = {}): asn.Extension {
+  return new asn.Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) });
+}
 
-  const joined = new Uint8Array(2 * width);
-  for (const [at, number] of numbers.entries()) joined.set(number, (at + 1) * width - number.length);
-  return joined;
+async function sign({ algorithm, privateKey }: SigningKey, content: object): Promise<ArrayBuffer> {
+  const signature = await crypto.subtle.sign(algorithm, privateKey, AsnConvert.serialize(content));
+  // X.509 has its own form only for ECDSA signatures.
+  return new AsnEcSignatureFormatter().toAsnSignature(algorithm, signature) ?? signature;
+}
+
+/** Names the issuer's key after the subject's, if the issuer has an identifier for it. */
+function withIssuerKeyId(extensions: readonly asn.Extension[], keyId: string): asn.Extension[] {
+  const others = extensions.filter(({ extnID }) => extnID !== asn.id_ce_authorityKeyIdentifier);
+  if (keyId === "") return others;
+
+  const value = new asn.AuthorityKeyIdentifier({ keyIdentifier: new asn.KeyIdentifier(Uint8Array.fromHex(keyId)) });
+  const at = others.findIndex(({ extnID }) => extnID === asn.id_ce_subjectKeyIdentifier) + 1;
+  return others.toSpliced(at, 0, createExtension(asn.id_ce_authorityKeyIdentifier, value));
+}
+
+/** A DER integer has no leading zeros, except for one that keeps it from being negative. */
+function encodeSerial(serial = crypto.getRandomValues(new Uint8Array(serialBytes)).toHex()): ArrayBuffer {
+  const digits = serial.replace(/^(00)+(?=.)/, "");
+  const sign = /^[0-7]/.test(digits) ? "" : "00";
+  return Uint8Array.fromHex(sign + digits).buffer;
 }

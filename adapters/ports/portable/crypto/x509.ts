@@ -1,4 +1,7 @@
-/** `Certificates` over WebCrypto. Extensions stand in Go's order. */
+/** `Certificates` over @peculiar/x509 and WebCrypto. Extensions stand in Go's order. */
+import { AsnConvert } from "@peculiar/asn1-schema";
+import * as asn from "@peculiar/asn1-x509";
+import * as library from "@peculiar/x509";
 import type { Bytes } from "../../../../core/base/bytes.ts";
 import { AgentError, messageOf } from "../../../../core/base/errors/errors.ts";
 import type {
@@ -11,33 +14,22 @@ import type {
   SubjectAltNames,
   Validity,
 } from "../../../../core/ports/certificates.ts";
-import type { Element } from "./der.ts";
 import {
-  allowsSigningCertificates,
-  alternativeNames,
-  alternativeNamesIn,
-  authorityConstraints,
-  authorityKeyUsage,
-  caFlagIn,
-  extendedKeyUsage,
-  leafConstraints,
-  leafKeyUsage,
-  nameConstraints,
-  permittedDomainsIn,
-  subjectKeyId,
-  subjectKeyIdIn,
-} from "./x509-extensions.ts";
-import { createKeys, importSigningKey, keyPairFromPrivatePem, kindOf, parsePublicKey, toPem } from "./x509-keys.ts";
-import { isSignedBy, sign } from "./x509-signing.ts";
-import {
-  type Issuer,
-  nameOf,
-  parseCertificate,
-  type Subject,
-  signCertificate,
-  signRequest,
-  verifyRequest,
-} from "./x509-structures.ts";
+  algorithmOf,
+  createKeys,
+  firstPemBlock,
+  importSigningKey,
+  isKeyPair,
+  keyPairFromPrivatePem,
+  kindOf,
+  toPem,
+} from "./x509-keys.ts";
+import { createExtension, type Issuer, type Subject, signCertificate, signRequest } from "./x509-signing.ts";
+
+const { digitalSignature, keyEncipherment, keyCertSign, cRLSign } = asn.KeyUsageFlags;
+const critical = { critical: true };
+const leafKeyUsage = createExtension(asn.id_ce_keyUsage, new asn.KeyUsage(digitalSignature | keyEncipherment), critical);
+const leafConstraints = createExtension(asn.id_ce_basicConstraints, new asn.BasicConstraints({ cA: false }), critical);
 
 export const x509: Certificates = {
   createKeys,
@@ -54,35 +46,40 @@ export const x509: Certificates = {
 
 async function createRequest(keys: KeyPair, fields: SubjectAltNames & { readonly commonName: string }): Promise<string> {
   const publicKey = parsePublicKey(keys.publicKey);
-  const key = await importSigningKey(keys.privateKey, publicKey);
+  const key = await importSigningKey(keys.privateKey, new library.PublicKey(publicKey));
   return signRequest(key, { name: nameOf({ commonName: fields.commonName }), publicKey, extensions: alternativeNames(fields) });
 }
 
 async function createAuthority(fields: CaCertificateFields, given?: KeyPair): Promise<CertificateWithKey> {
   const keys = given ?? (await createKeys());
   const subject = await authoritySubject(keys.publicKey, fields);
-  const key = await importSigningKey(keys.privateKey, subject.publicKey);
-  const keyId = subjectKeyIdIn(subject.extensions);
+  const key = await importSigningKey(keys.privateKey, new library.PublicKey(subject.publicKey));
+  const keyId = (await newKeyId(subject.publicKey)).toHex();
   return { cert: await signCertificate({ name: subject.name, key, keyId }, subject, fields), key: keys.privateKey };
 }
 
 async function issue(authority: CertificateWithKey, publicKeyPem: string, fields: LeafFields): Promise<string> {
   const publicKey = parsePublicKey(publicKeyPem);
   const signer = await signerOf(authority);
-  requirePermittedNames(signer.permittedDomains, fields.dnsNames ?? []);
+  requirePermittedNames(signer.certificate, fields.dnsNames ?? []);
 
+  const usages = new asn.ExtendedKeyUsage(fields.usages.map((usage) => library.ExtendedKeyUsage[usage]));
   const extensions = [
     leafKeyUsage,
-    ...extendedKeyUsage(fields.usages),
+    ...(usages.length === 0 ? [] : [createExtension(asn.id_ce_extKeyUsage, usages)]),
     leafConstraints,
-    subjectKeyId(await newKeyId(publicKey)),
+    await subjectKeyId(publicKey),
     ...alternativeNames(fields),
   ];
   return signCertificate(signer, { name: nameOf(fields), publicKey, extensions }, fields);
 }
 
 /** No peer would accept a certificate with a name outside of its CA's name constraints. */
-function requirePermittedNames(domains: readonly string[], dnsNames: readonly string[]): void {
+function requirePermittedNames(authority: library.X509Certificate, dnsNames: readonly string[]): void {
+  const extension = dnsNames.length > 0 && authority.getExtension(asn.id_ce_nameConstraints);
+  if (!extension) return;
+  const subtrees = [...(AsnConvert.parse(extension.value, asn.NameConstraints).permittedSubtrees ?? [])];
+  const domains = subtrees.flatMap(({ base }) => base.dNSName?.toLowerCase() ?? []);
   const suffixes = domains.map((domain) => domain.replace(/^(?=[^.])/, "."));
   const outside = dnsNames.find((name) => !suffixes.some((suffix) => `.${name.toLowerCase()}`.endsWith(suffix)));
   if (domains.length > 0 && outside !== undefined)
@@ -94,16 +91,19 @@ async function issueIntermediate(authority: CertificateWithKey, publicKey: strin
 }
 
 async function crossSign(authority: CertificateWithKey, cert: string, { notBefore, notAfter }: Validity): Promise<string> {
-  const subject = parseCertificate(cert);
-  return signCertificate(await signerOf(authority), subject, { notBefore, notAfter });
+  const { subject: name, subjectPublicKeyInfo: publicKey, extensions = [] } = signedPartOf(parse(cert));
+  return signCertificate(await signerOf(authority), { name, publicKey, extensions: [...extensions] }, { notBefore, notAfter });
 }
 
 async function authoritySubject(publicKeyPem: string, fields: CaCertificateFields, pathLength?: number): Promise<Subject> {
   const publicKey = parsePublicKey(publicKeyPem);
+  const constraints = new asn.BasicConstraints({ cA: true });
+  if (pathLength !== undefined) constraints.pathLenConstraint = pathLength;
+
   const extensions = [
-    authorityKeyUsage,
-    authorityConstraints(pathLength),
-    subjectKeyId(await newKeyId(publicKey)),
+    createExtension(asn.id_ce_keyUsage, new asn.KeyUsage(digitalSignature | keyCertSign | cRLSign), critical),
+    createExtension(asn.id_ce_basicConstraints, constraints, critical),
+    await subjectKeyId(publicKey),
     ...alternativeNames(fields),
     ...nameConstraints(fields.permittedDomains ?? []),
   ];
@@ -113,8 +113,7 @@ async function authoritySubject(publicKeyPem: string, fields: CaCertificateField
 /** A CA whose certificate and key have been parsed and checked. */
 interface Signer extends Issuer {
   readonly pem: CertificateWithKey;
-  /** In lower case. */
-  readonly permittedDomains: readonly string[];
+  readonly certificate: library.X509Certificate;
 }
 
 /** A server signs with the same CA for months, and preparing it costs more than a signature. */
@@ -123,46 +122,116 @@ let lastSigner: Signer | undefined;
 async function signerOf({ cert, key: keyPem }: CertificateWithKey): Promise<Signer> {
   if (lastSigner?.pem.cert === cert && lastSigner.pem.key === keyPem) return lastSigner;
 
-  const { name, publicKey, extensions } = parseCertificate(cert);
-  if (caFlagIn(extensions) === false) throw new Error("the signer's certificate is not a CA's");
-  const key = await importSigningKey(keyPem, publicKey);
-  const trial = await sign(key, publicKey);
-  if (!(await isSignedBy(trial, publicKey))) throw new Error("the CA's key does not belong to its certificate");
+  const certificate = parse(cert);
+  if (certificate.getExtension(library.BasicConstraintsExtension)?.ca === false)
+    throw new Error("the signer's certificate is not a CA's");
+  const key = await importSigningKey(keyPem, certificate.publicKey);
+  if (!(await isKeyPair(key, certificate.publicKey))) throw new Error("the CA's key does not belong to its certificate");
 
-  const permittedDomains = permittedDomainsIn(extensions).map((domain) => domain.toLowerCase());
-  lastSigner = { pem: { cert, key: keyPem }, name, key, keyId: subjectKeyIdIn(extensions), permittedDomains };
+  lastSigner = {
+    pem: { cert, key: keyPem },
+    certificate,
+    name: signedPartOf(certificate).subject,
+    key,
+    keyId: keyIdOf(certificate),
+  };
   return lastSigner;
 }
 
 async function readRequest(pem: string): ReturnType<Certificates["readRequest"]> {
-  const { publicKey, extensions } = await verifyRequest(pem);
-  const { names, hasOtherKinds } = alternativeNamesIn(extensions);
-  if (hasOtherKinds) throw new Error("a CSR may ask only for DNS names, IP addresses and URIs");
-  return { ...names, publicKey: toPem("PUBLIC KEY", publicKey) };
+  const request = new library.Pkcs10CertificateRequest(firstPemBlock(pem, ["CERTIFICATE REQUEST"]).rawData);
+  algorithmOf(request.publicKey);
+  if (!(await request.verify())) throw new Error("the CSR is not signed by its own key");
+  const names = generalNames(request.extensions);
+  if (names.some((name) => (name.dNSName ?? name.iPAddress ?? name.uniformResourceIdentifier) === undefined))
+    throw new Error("a CSR may ask only for DNS names, IP addresses and URIs");
+  return { ...byKind(names), publicKey: toPem("PUBLIC KEY", request.publicKey.rawData) };
 }
 
 async function describe(pem: string): Promise<CertificateInfo> {
-  const { whole, serial, notBefore, notAfter, publicKey, extensions } = parseCertificate(pem);
+  const certificate = parse(pem);
+  const usages = certificate.getExtension(library.KeyUsagesExtension)?.usages ?? keyCertSign;
   return {
-    ...alternativeNamesIn(extensions).names,
-    notBefore,
-    notAfter,
-    serial: serial.toHex(),
-    keyId: subjectKeyIdIn(extensions)?.toHex() ?? "",
-    fingerprint: (await digest("SHA-1", whole)).toHex(),
-    publicKey: toPem("PUBLIC KEY", publicKey),
-    keyKind: kindOf(publicKey),
-    isAuthority: caFlagIn(extensions) === true && allowsSigningCertificates(extensions),
+    ...byKind(generalNames(certificate.extensions)),
+    notBefore: certificate.notBefore.getTime(),
+    notAfter: certificate.notAfter.getTime(),
+    serial: certificate.serialNumber,
+    keyId: keyIdOf(certificate),
+    fingerprint: new Uint8Array(await certificate.getThumbprint("SHA-1")).toHex(),
+    publicKey: toPem("PUBLIC KEY", certificate.publicKey.rawData),
+    keyKind: kindOf(certificate.publicKey),
+    isAuthority: certificate.getExtension(library.BasicConstraintsExtension)?.ca === true && (usages & keyCertSign) !== 0,
+  };
+}
+
+function parse(pem: string): library.X509Certificate {
+  const { rawData } = firstPemBlock(pem, ["CERTIFICATE"]);
+  try {
+    return new library.X509Certificate(rawData);
+  } catch (cause) {
+    throw new Error("the certificate in the PEM text is cut off or damaged", { cause });
+  }
+}
+
+function signedPartOf(certificate: library.X509Certificate): asn.TBSCertificate {
+  return AsnConvert.parse(certificate.rawData, asn.Certificate).tbsCertificate;
+}
+
+function parsePublicKey(pem: string): asn.SubjectPublicKeyInfo {
+  return AsnConvert.parse(firstPemBlock(pem, ["PUBLIC KEY"]).rawData, asn.SubjectPublicKeyInfo);
+}
+
+function nameOf({ subject = [], commonName }: Pick<LeafFields, "subject" | "commonName">): asn.Name {
+  const parts = [...subject, ["CN", commonName] as const];
+  const name = new library.Name(parts.map(([type, value]) => ({ [type]: [value] })));
+  return AsnConvert.parse(name.toArrayBuffer(), asn.Name);
+}
+
+function alternativeNames({ dnsNames = [], ipAddresses = [], uris = [] }: Partial<SubjectAltNames>): asn.Extension[] {
+  const foreign = [...dnsNames, ...uris].find((name) => /\P{ASCII}/u.test(name));
+  if (foreign !== undefined) throw new Error(`the name "${foreign}" has characters that are not ASCII`);
+
+  const names = [
+    ...dnsNames.map((dNSName) => new asn.GeneralName({ dNSName })),
+    ...ipAddresses.map((iPAddress) => new asn.GeneralName({ iPAddress })),
+    ...uris.map((uniformResourceIdentifier) => new asn.GeneralName({ uniformResourceIdentifier })),
+  ];
+  return names.length === 0 ? [] : [createExtension(asn.id_ce_subjectAltName, new asn.SubjectAlternativeName(names))];
+}
+
+function nameConstraints(domains: readonly string[]): asn.Extension[] {
+  if (domains.length === 0) return [];
+  const subtrees = domains.map((dNSName) => new asn.GeneralSubtree({ base: new asn.GeneralName({ dNSName }) }));
+  const value = new asn.NameConstraints({ permittedSubtrees: new asn.GeneralSubtrees(subtrees) });
+  return [createExtension(asn.id_ce_nameConstraints, value, critical)];
+}
+
+function generalNames(extensions: readonly library.Extension[]): asn.GeneralName[] {
+  // The library's own class of list would pass itself on to the results.
+  return [...extensions]
+    .filter(({ type }) => type === asn.id_ce_subjectAltName)
+    .flatMap(({ value }) => [...AsnConvert.parse(value, asn.SubjectAlternativeName)]);
+}
+
+function byKind(names: readonly asn.GeneralName[]): SubjectAltNames {
+  return {
+    dnsNames: names.flatMap((name) => name.dNSName ?? []),
+    ipAddresses: names.flatMap((name) => name.iPAddress ?? []),
+    uris: names.flatMap((name) => name.uniformResourceIdentifier ?? []),
   };
 }
 
 /** SHA-256 of the whole public key, as in Consul. */
-function newKeyId(publicKey: Element): Promise<Bytes> {
-  return digest("SHA-256", publicKey);
+async function newKeyId(key: asn.SubjectPublicKeyInfo): Promise<Bytes> {
+  return new Uint8Array(await crypto.subtle.digest("SHA-256", AsnConvert.serialize(key)));
 }
 
-async function digest(hash: string, element: Element): Promise<Bytes> {
-  return new Uint8Array(await crypto.subtle.digest(hash, element));
+async function subjectKeyId(key: asn.SubjectPublicKeyInfo): Promise<asn.Extension> {
+  return createExtension(asn.id_ce_subjectKeyIdentifier, new asn.SubjectKeyIdentifier(await newKeyId(key)));
+}
+
+function keyIdOf(certificate: library.X509Certificate): string {
+  return certificate.getExtension(library.SubjectKeyIdentifierExtension)?.keyId ?? "";
 }
 
 function rejected(attempt: string): (cause: unknown) => never {
