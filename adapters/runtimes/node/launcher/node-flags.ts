@@ -3,9 +3,9 @@ import { readOptionalText } from "../../../ports/node-api/system/permissions.ts"
 import { isLongRunning } from "./long-running.ts";
 
 /**
- * A small young generation is no slower, and 5,000 waiting clients need a third less memory. V8
- * would let the old generation grow to four times its live data before it collects, and its four
- * helper threads would crowd out the main one on a small machine.
+ * A young generation of 16 MiB would save up to a tenth of the CPU time, but cost a quarter more
+ * memory. V8 would let the old generation grow to four times its live data before it collects, and
+ * its four helper threads would crowd out the main one on a small machine.
  */
 export const memoryFlags = ["--v8-pool-size=1", "--heap-growing-percent=50", "--max-semi-space-size=4"];
 
