@@ -29,5 +29,9 @@ export class DeferredResponse implements Sized {
 /** Returns a read whose result may be a {@link DeferredResponse}. Other readers do not share it. */
 export function withDeferredEncoding(request: SharedReadWithSize): SharedReadWithSize {
   if (request.query.kind !== "checkedInstances") return request;
-  return { ...request, key: `deferred ${request.key}`, defer: (encode, bytes) => new DeferredResponse(encode as () => Promise<Sized>, bytes) };
+  return {
+    ...request,
+    key: `deferred ${request.key}`,
+    defer: (encode, bytes) => new DeferredResponse(encode as () => Promise<Sized>, bytes),
+  };
 }
