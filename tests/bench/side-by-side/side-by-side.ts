@@ -20,6 +20,7 @@ import { findEtcd, findPeer } from "../../support/peer.ts";
 import { findProgram, root } from "../../support/system.ts";
 import { type Size, sizes } from "./features/data.ts";
 import type { RowResult } from "./features/harness.ts";
+import { installCommand } from "./features/installed.ts";
 import { FeatureReport } from "./features/report.ts";
 import { type Figure, Figures } from "./figures.ts";
 import type { BenchOptions } from "./options.ts";
@@ -226,6 +227,7 @@ if (missingGenerator !== undefined && !measured.every((family) => sequential.som
   refuse(`${missingGenerator} is missing (Debian: apt-get install ${missingGenerator})`);
 const ourNames = chosen("runtimes", [...runtimes, ...executables], given.runtimes ?? runtimes.join(","));
 const subjects = [...ourNames.map(buildSubject), original];
+if (measured.includes("features") && runtimes.some((name) => ourNames.includes(name))) installCommand();
 const hasEtcd = (family: FamilyName): boolean => withEtcd.includes(family);
 const etcd = measured.some(hasEtcd) ? etcdSubject() : undefined;
 

@@ -7,12 +7,13 @@ import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from "nod
 import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
-import { root, runtimeCommand, temporaryFolder } from "../../../support/system.ts";
+import { runtimeCommand, temporaryFolder } from "../../../support/system.ts";
 import { hasRuntime } from "../bare.ts";
 import type { BenchOptions } from "../options.ts";
 import { peakMemoryOf, withDescendants } from "../process.ts";
 import { Api, ports } from "./api.ts";
 import { eventually, stepTimeout } from "./checks.ts";
+import { installedCommand } from "./installed.ts";
 
 type Role = "server" | "client";
 
@@ -47,7 +48,7 @@ export class Agents {
 
   constructor({ command, consul }: BenchOptions, subnet: string) {
     // A runtime starts the npm package's own command. That of the clone does more work first.
-    this.#program = hasRuntime ? [...runtimeCommand(), join(root, "dist/consul.cjs")] : [command];
+    this.#program = hasRuntime ? [...runtimeCommand(), installedCommand] : [command];
 
     const inDirectory = { cwd: this.#directory, stdio: "ignore" } as const;
     execFileSync(consul, ["tls", "ca", "create"], inDirectory);
