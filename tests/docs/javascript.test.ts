@@ -2,7 +2,7 @@
  * The recipes, and the shell sessions of the JavaScript guides. They run in a project that is set
  * up as the embedding guide says.
  */
-import { mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { before, type TestContext } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
@@ -39,7 +39,11 @@ async function openPage(test: TestContext, page: string, heading?: string) {
     followThrough: (text: string) => follow(listings.findIndex(({ code }) => code.includes(text)) + 1),
     followToEnd: () => follow(listings.length),
     outputOf: async (command: string) => (await terminal.type(command)).printed,
-    linesOf: async (file: string) => readFileSync(join(folder, file), "utf8").split("\n").slice(0, -1),
+    /** A background job creates its log some time after the shell has shown its next prompt. */
+    async linesOf(file: string) {
+      const path = join(folder, file);
+      return existsSync(path) ? readFileSync(path, "utf8").split("\n").slice(0, -1) : [];
+    },
   };
 }
 
