@@ -2,7 +2,7 @@
  * Reads a decoded map as Go reads one into a struct: missing and nil fields count as zero, and
  * unknown fields are ignored.
  */
-import type { Bytes } from "../../base/bytes.ts";
+import { type Bytes, strictText } from "../../base/bytes.ts";
 import { isUint64 } from "../../base/id-checks.ts";
 import { decodeShortText, isMap, LazyDecodedMap, Malformed, type TextOrValue, type Value, type ValueMap } from "./msgpack.ts";
 
@@ -51,6 +51,12 @@ export class Fields {
   /** "" when missing. */
   text(name: string): string {
     return textOrEmpty(this.#textOrValue(name), name);
+  }
+
+  /** False if `text` has to replace some of the field's bytes. */
+  isUtf8(name: string): boolean {
+    // Invalid bytes are decoded as U+FFFD, which is also a valid character.
+    return !this.text(name).includes("\uFFFD") || strictText(this.bytes(name) as Bytes) !== undefined;
   }
 
   /** Undefined when missing or nil, which is not the same as empty. */

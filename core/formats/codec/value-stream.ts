@@ -169,12 +169,7 @@ export class ValueReader {
 
   /** Cuts off items that consist of `values` values each. */
   async #several(values: number, countMax: number, bytesMax: number): Promise<Bytes> {
-    const first = new Scan(0, values);
-    while (!first.advance(this.#buffer.subarray(this.#start, this.#end), bytesMax)) {
-      if (first.lengthMin > bytesMax) throw new Malformed(`value is larger than ${bytesMax} bytes`);
-      if (!this.#add(await this.#source.read(), first.lengthMin)) throw new Malformed("connection ended within a list");
-    }
-    let length = first.at;
+    let length = await this.#nextItem(new Scan(0, values), bytesMax, "connection ended within a list");
     const arrived = this.#buffer.subarray(this.#start, this.#end);
     for (let count = 1; count < countMax; count++) {
       const scan = new Scan(length, values);
@@ -184,6 +179,16 @@ export class ValueReader {
     return this.#cut(length);
   }
 
+  /** Waits until `scan` has found its end, and returns it. What it skips does not count as size. */
+  async #nextItem(scan: Scan, bytesMax: number, truncatedMessage: string): Promise<number> {
+    const endMax = scan.at + bytesMax;
+    while (!scan.advance(this.#buffer.subarray(this.#start, this.#end), endMax)) {
+      if (scan.lengthMin > endMax) throw new Malformed(`value is larger than ${bytesMax} bytes`);
+      if (!this.#add(await this.#source.read(), scan.lengthMin)) throw new Malformed(truncatedMessage);
+    }
+    return scan.at;
+  }
+
   /**
    * For a stream that has one byte, the tag, before each value. Returns the next value and those
    * behind it that have already arrived, still encoded, and each with its tag. They share one
@@ -191,15 +196,9 @@ export class ValueReader {
    */
   async taggedValues(bytesMax: number): Promise<readonly Bytes[]> {
     if (!(await this.fill(tagBytes))) return [];
-    const first = new Scan(tagBytes);
-    while (!first.advance(this.#buffer.subarray(this.#start, this.#end), tagBytes + bytesMax)) {
-      if (first.lengthMin > tagBytes + bytesMax) throw new Malformed(`value is larger than ${bytesMax} bytes`);
-      if (!this.#add(await this.#source.read(), first.lengthMin)) throw new Malformed("the data ends within a value");
-    }
-
+    let length = await this.#nextItem(new Scan(tagBytes), bytesMax, "the data ends within a value");
     const arrived = this.#buffer.subarray(this.#start, this.#end);
-    const values = [arrived.subarray(0, first.at)];
-    let length = first.at;
+    const values = [arrived.subarray(0, length)];
     try {
       for (let next = new Scan(length + tagBytes); next.advance(arrived, bytesMax); next = new Scan(length + tagBytes)) {
         values.push(arrived.subarray(length, next.at));

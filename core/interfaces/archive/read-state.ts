@@ -7,7 +7,7 @@
  * large state is never in memory as a whole.
  */
 
-import { type Bytes, emptyBytes, strictText, text } from "../../base/bytes.ts";
+import { type Bytes, emptyBytes, text } from "../../base/bytes.ts";
 import { AgentError, hasErrorCode, rejected } from "../../base/errors/errors.ts";
 import type { LogIndex } from "../../base/types/ids.ts";
 import { Fields, textOf } from "../../formats/codec/fields.ts";
@@ -240,7 +240,7 @@ function translate(type: number, value: Value): TranslatedRecord {
       return keyRows(struct(value));
     case recordType.tombstone: {
       const fields = struct(value);
-      return hasTextKey(fields)
+      return fields.isUtf8("Key")
         ? { rows: [["tombstones", [strictUtf8Field(fields, "Key"), fields.unsigned("ModifyIndex")]]] }
         : {};
     }
@@ -263,11 +263,6 @@ function struct(value: Value): Fields {
   return requireDefaultTenancy(new Fields(value));
 }
 
-function hasTextKey(fields: Fields): boolean {
-  // Invalid bytes are decoded as U+FFFD, which is also a valid character.
-  return !fields.text("Key").includes("\uFFFD") || strictText(fields.bytes("Key") ?? emptyBytes) !== undefined;
-}
-
 /** A URL is the only way to name such a key, for example to delete it. */
 function escapedKey(fields: Fields): string {
   const key = fields.bytes("Key") ?? emptyBytes;
@@ -278,7 +273,7 @@ function escapedKey(fields: Fields): string {
 }
 
 function keyRows(fields: Fields): TranslatedRecord {
-  if (!hasTextKey(fields)) return { lost: binaryKeys };
+  if (!fields.isUtf8("Key")) return { lost: binaryKeys };
   const { key, value, flags, lockIndex, session, createIndex, modifyIndex } = decodeKv(fields);
   const [time = 0, author = null] = fields.list(extensionField);
   const row = [key, value, flags, lockIndex, session, createIndex, modifyIndex, time];

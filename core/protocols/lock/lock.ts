@@ -78,7 +78,7 @@ export async function acquireLock(agent: LockAgent, options: AcquireOptions): Pr
 
   /** Servers refuse a TTL with 500, which callers would take for a failure that passes. */
   function explainRefusedTtl(error: unknown): never {
-    const { message } = error as Error;
+    const message = error instanceof Error ? error.message : "";
     if (!refusedTtlPattern.test(message)) throw error;
     throw conflict({ message, explanation: `The lock's ttl is below the servers' session_ttl_min. Raise it: ${message}` });
   }

@@ -26,11 +26,8 @@ export function durationFieldAsMillis(fields: Fields, name: string): Millis {
  * `Malformed` if the bytes are not UTF-8.
  */
 export function strictUtf8Field(fields: Fields, name: string): string {
-  const text = fields.text(name);
-  // Invalid bytes are decoded as U+FFFD, which is also a valid character.
-  const isInvalid = text.includes("\uFFFD") && strictText(fields.bytes(name) as Bytes) === undefined;
-  if (isInvalid) throw new Malformed(`${name} is not valid UTF-8`);
-  return text;
+  if (!fields.isUtf8(name)) throw new Malformed(`${name} is not valid UTF-8`);
+  return fields.text(name);
 }
 
 /**
