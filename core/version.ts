@@ -2,7 +2,7 @@
 export const consulVersion = "1.21.4";
 
 /** This program's own release. `npm version` copies it from package.json. */
-export const proconsulVersion = "1.0.0-rc.4";
+export const proconsulVersion = "1.0.0-rc.5";
 
 /**
  * The format of the data that this release writes (adapters/ports/portable/storage/data-format.ts).
