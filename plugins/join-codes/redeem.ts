@@ -55,7 +55,7 @@ function explain(reason: JoinCodeRejectReason | EnrollmentRejectReason, { issuer
     case "needs-tls": {
       const remedy =
         "its servers give this agent no certificate. Give it ca_file and verify_server_hostname, with cert_file and key_file, " +
-        "as in the folder client/ of `consul tls init`";
+        "as in the folder client/ of `consul tls init`. If the servers have auto_encrypt, a token in acl.tokens.agent is enough";
       return `The cluster demands TLS, and ${tlsError ?? remedy}. ${again}`;
     }
     case "name-taken":
