@@ -49,6 +49,11 @@ interface BindOptions {
    * a missing response as a failure.
    */
   readonly inBatches?: boolean;
+  /**
+   * The size of the system's queue for packets that arrive while the thread is busy. The runtime or
+   * the system may grant less.
+   */
+  readonly receiveBufferBytes?: number;
 }
 
 /**

@@ -198,9 +198,11 @@ export function bothFamiliesContract(subject: Subject<"datagrams">): void {
     claim(subject, "a UDP server bound to all addresses responds from the address that received the request", async () => {
       const addresses = (subject.runtime.host?.interfaces() ?? []).filter(({ address }) => !/^fe80/i.test(address));
       assert.ok(addresses.length > 0);
-      for (const any of ["0.0.0.0", "::"]) {
+      const cases = ["0.0.0.0", "::"].flatMap((any) => [{ any }, { any, receiveBufferBytes: 2 ** 20 }]);
+      for (const { any, ...buffer } of cases) {
         const server = await datagrams.bind({ host: any, port: 0 }, ({ from, payload }) => server.send(from, payload.slice()), {
           repliesFromDestination: true,
+          ...buffer,
         });
         for (const { address, family } of addresses) {
           if (any === "0.0.0.0" && family === 6) continue;
@@ -217,6 +219,28 @@ export function bothFamiliesContract(subject: Subject<"datagrams">): void {
         await server.close();
       }
     });
+  });
+}
+
+/** For runtimes that can resize a socket's buffer. */
+export function receiveBufferContract(subject: Subject<"datagrams">): void {
+  const { datagrams } = subject.runtime;
+  const at = { host: subject.address, port: 0 };
+
+  claim(subject, `a UDP socket of ${subject.name} with a large receive buffer loses no packet of a burst`, async () => {
+    // Linux holds about 270 packets by default, and lets a program ask for at least twice that.
+    const burst = 400;
+    const all = deferred<void>();
+    let arrived = 0;
+    const count = (): void => {
+      if (++arrived === burst) all.resolve();
+    };
+    const receiver = await datagrams.bind(at, count, { receiveBufferBytes: 2 ** 21 });
+    const sender = await datagrams.bind(at, () => {});
+
+    for (let packet = 0; packet < burst; packet++) sender.send(receiver.local, utf8("dead"));
+    await all.promise;
+    await Promise.all([receiver.close(), sender.close()]);
   });
 }
 

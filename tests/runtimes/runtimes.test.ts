@@ -6,7 +6,13 @@ import { compression } from "../../adapters/ports/node-api/compression.ts";
 import { busyClockContract, clockContract } from "../contract/clock.ts";
 import { compressionContract } from "../contract/compression.ts";
 import { cryptoContract } from "../contract/crypto.ts";
-import { bothFamiliesContract, datagramsContract, multicastContract, requestContract } from "../contract/datagrams.ts";
+import {
+  bothFamiliesContract,
+  datagramsContract,
+  multicastContract,
+  receiveBufferContract,
+  requestContract,
+} from "../contract/datagrams.ts";
 import { fileWatchContract } from "../contract/file-watch.ts";
 import { hostContract } from "../contract/host.ts";
 import { httpClientContract } from "../contract/http-client.ts";
@@ -43,6 +49,7 @@ busyClockContract(real);
 randomContract(real);
 cryptoContract(real);
 datagramsContract(real);
+if (name !== "deno") receiveBufferContract(real);
 requestContract(real);
 multicastContract(real);
 bothFamiliesContract(real);

@@ -4,7 +4,7 @@ import type { Clock } from "../../../core/ports/clock.ts";
 import type { DatagramSocket, Datagrams, Packet } from "../../../core/ports/datagrams.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import { unmapIpv4 } from "../../../core/scheduling/limits/client-network.ts";
-import { sendAttemptsMax, toSocketHost } from "../../ports/node-api/net/datagrams.ts";
+import { createDatagrams as createNodeDatagrams, sendAttemptsMax, toSocketHost } from "../../ports/node-api/net/datagrams.ts";
 import { createPerAddressDatagrams, type PortReuseOptions } from "../../ports/node-api/net/every-address.ts";
 import { bindErrorCode, socketErrorText } from "../../ports/node-api/system/go-errors.ts";
 
@@ -47,6 +47,9 @@ const repliesPerBatchMax = 32;
 export function createDatagrams(clock: Clock): Datagrams {
   return {
     bind(at, receive, options) {
+      // Bun's own sockets cannot resize their buffers.
+      if (options?.receiveBufferBytes !== undefined) return createNodeDatagrams(clock).bind(at, receive, options);
+
       const batchMax = options?.repliesFromDestination === true ? repliesPerBatchMax : 1;
       return createPerAddressDatagrams(clock, (...socket) => open(clock, batchMax, ...socket)).bind(at, receive, options);
     },

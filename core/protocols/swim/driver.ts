@@ -72,6 +72,11 @@ const mergedAtOnceMax = 256;
 const packetTimeMax: Millis = 10;
 /** Caps the time that is counted for one packet, because it may include a garbage collection. */
 const singlePacketTimeMax: Millis = packetTimeMax / 2;
+/**
+ * As in memberlist. Linux's default holds about 250 packets, which is too few when many members
+ * fail at once and keep the agent busy.
+ */
+const receiveBufferBytes = 2 * 1024 * 1024;
 
 export class GossipDriver {
   readonly #ports: DriverPorts;
@@ -133,6 +138,7 @@ export class GossipDriver {
       try {
         this.#socket = await this.#ports.datagrams.bind(both, (packet) => this.#receive(packet), {
           repliesFromDestination: true,
+          receiveBufferBytes,
         });
         this.#listener = listener;
         return both.port;

@@ -12,7 +12,7 @@ import { type LookupOptions, resolveHostAddresses } from "../../portable/http/di
 import { lazyBuiltin } from "../system/builtin.ts";
 import { bindErrorCode, goErrorText, isResourceExhaustion, socketErrorText } from "../system/go-errors.ts";
 import { requireNetPermission } from "../system/permissions.ts";
-import { createPerAddressDatagrams, type PortReuseOptions } from "./every-address.ts";
+import { createPerAddressDatagrams, type OpenSocket, type PortReuseOptions } from "./every-address.ts";
 import { libraryForReusePort, rebindWithReusePort } from "./reuse-port.ts";
 
 const dgram = lazyBuiltin<typeof import("node:dgram")>("node:dgram");
@@ -35,16 +35,20 @@ export const sendAttemptsMax = 4;
  */
 const sendsDirectly = !("Bun" in globalThis || "Deno" in globalThis);
 const withoutLookup: Pick<SocketOptions, "lookup"> = { lookup: (host, _options, found) => found(null, host, 0) };
+/** Deno allocates the size of the receive buffer for each packet, which costs ten times as much. */
+const resizesReceiveBuffer = !("Deno" in globalThis);
 
-/**
- * `Datagrams` over node:dgram. The buffers keep the system's size: with a larger receive buffer,
- * Deno allocates that much for each packet, and throughput falls to a tenth.
- */
+/** `Datagrams` over node:dgram. */
 export function createDatagrams(clock: Clock): Datagrams {
   return {
-    bind(at, receive, options) {
-      const batches = options?.inBatches === true ? new SocketIoBatcher(clock) : undefined;
-      return createPerAddressDatagrams(clock, (...socket) => open(clock, ...socket, batches)).bind(at, receive, options);
+    bind(at, receive, options = {}) {
+      const batches = options.inBatches === true ? new SocketIoBatcher(clock) : undefined;
+      const openSocket: OpenSocket = async (...parameters) => {
+        const socket = await open(clock, ...parameters, batches);
+        if (options.receiveBufferBytes !== undefined) socket.resizeReceiveBuffer(options.receiveBufferBytes);
+        return socket;
+      };
+      return createPerAddressDatagrams(clock, openSocket).bind(at, receive, options);
     },
   };
 }
@@ -182,6 +186,14 @@ class NodeDatagramSocket implements DatagramSocket {
       if (batches === undefined) receive(packet);
       else batches.add(new BatchedPacket(this, packet));
     });
+  }
+
+  resizeReceiveBuffer(bytes: number): void {
+    try {
+      if (resizesReceiveBuffer) this.#socket.setRecvBufferSize(bytes);
+    } catch {
+      // Linux reduces a size above its limit, but BSD refuses it. The default size works, too.
+    }
   }
 
   /** Delivers the packet, and holds back the first packet that is sent meanwhile. */
