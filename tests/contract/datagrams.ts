@@ -228,7 +228,7 @@ export function receiveBufferContract(subject: Subject<"datagrams">): void {
   const at = { host: subject.address, port: 0 };
 
   claim(subject, `a UDP socket of ${subject.name} with a large receive buffer loses no packet of a burst`, async () => {
-    // Linux holds about 270 packets by default, and lets a program ask for at least twice that.
+    // This overflows Linux's default buffer, but fits the largest one that it grants by default.
     const burst = 400;
     const all = deferred<void>();
     let arrived = 0;

@@ -73,8 +73,8 @@ const packetTimeMax: Millis = 10;
 /** Caps the time that is counted for one packet, because it may include a garbage collection. */
 const singlePacketTimeMax: Millis = packetTimeMax / 2;
 /**
- * As in memberlist. Linux's default holds about 250 packets, which is too few when many members
- * fail at once and keep the agent busy.
+ * memberlist asks for the same size. Linux's default buffer holds fewer than 300 packets, so it
+ * overflows when many members fail at once and keep the agent busy.
  */
 const receiveBufferBytes = 2 * 1024 * 1024;
 

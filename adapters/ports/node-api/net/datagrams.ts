@@ -35,7 +35,10 @@ export const sendAttemptsMax = 4;
  */
 const sendsDirectly = !("Bun" in globalThis || "Deno" in globalThis);
 const withoutLookup: Pick<SocketOptions, "lookup"> = { lookup: (host, _options, found) => found(null, host, 0) };
-/** Deno allocates the size of the receive buffer for each packet, which costs ten times as much. */
+/**
+ * Deno allocates as much memory for each packet as the receive buffer has. With a large buffer, a
+ * packet therefore takes ten times the CPU time.
+ */
 const resizesReceiveBuffer = !("Deno" in globalThis);
 
 /** `Datagrams` over node:dgram. */
@@ -192,7 +195,7 @@ class NodeDatagramSocket implements DatagramSocket {
     try {
       if (resizesReceiveBuffer) this.#socket.setRecvBufferSize(bytes);
     } catch {
-      // Linux reduces a size above its limit, but BSD refuses it. The default size works, too.
+      // BSD rejects a size above its limit, and the socket then keeps its default size.
     }
   }
 
