@@ -1,6 +1,6 @@
 /**
- * Keeps the endpoints of Kubernetes' Services in the catalog. docs/guides/kubernetes.md has the
- * user's side.
+ * Keeps the endpoints of Kubernetes' Services in the catalog. docs/guides/kubernetes-sync.md has
+ * the user's side.
  *
  *   settings.ts   the block `kubernetes_sync`
  *   names.ts      the names that a namespace may use

@@ -34,7 +34,7 @@ service {
     or \`"1h30m"\`. An address may be a template, as in the example.`),
   fill(`\`consul reload\` and SIGHUP apply the keys that are marked as reloadable. All others need a restart.`),
   fill(
-    "The blocks [`snapshot_schedule`](../guides/backup.md#back-up-on-a-schedule) and [`kubernetes_sync`](../guides/kubernetes.md) belong to plugins, and their guides have the keys.",
+    "The blocks [`snapshot_schedule`](../guides/backup.md#back-up-on-a-schedule) and [`kubernetes_sync`](../guides/kubernetes-sync.md) belong to plugins, and their guides have the keys.",
   ),
 ];
 

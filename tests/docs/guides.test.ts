@@ -49,8 +49,8 @@ describe("the shell sessions in the guides", { skip: missingTerminal() }, () => 
     for (const text of ["file-age.mjs", "backup.hcl", "$ touch", "$ kill"]) await terminal.follow(guide.listing(text));
   });
 
-  it("the metrics query in docs/guides/operating.md prints a server's used memory and its limit", async (test) => {
-    const command = new Page("docs/guides/operating.md").take("/v1/agent/metrics");
+  it("the metrics query in docs/guides/sizing.md prints a server's used memory and its limit", async (test) => {
+    const command = new Page("docs/guides/sizing.md").take("/v1/agent/metrics");
     const terminal = await openInEmptyFolder(test);
     await terminal.type("consul agent -server -bootstrap -bind 127.0.0.1 -data-dir data > agent.log 2>&1 &");
     await waitFor(

@@ -1,4 +1,4 @@
-/** A server with little memory is filled, through a client agent (docs/guides/operating.md). */
+/** A server with little memory is filled, through a client agent (docs/guides/sizing.md). */
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent, temporaryFolder } from "../support/program.ts";

@@ -14,7 +14,7 @@ import { Datacenter, type Machine } from "./identity-swarm.ts";
 import type { Catch } from "./mutants.ts";
 import { drawFaults, type FaultyCluster, injectFaults, intactServers, startCluster } from "./recovery-faults.ts";
 
-/** The bound of docs/guides/recovery.md. */
+/** The bound of docs/reference/failures.md. */
 const silenceMax: Millis = 30_000;
 const retryPause: Millis = 1000;
 const writeInterval: Millis = 2000;
