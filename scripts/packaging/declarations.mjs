@@ -48,8 +48,10 @@ function compile() {
   // Bun builds a Git dependency inside node_modules. There, the compiler would take a file that is
   // only imported for part of a library, and emit nothing for it.
   const include = ["core", "adapters", "plugins"].map((folder) => `../../${folder}/**/*.ts`);
+  // No entry point imports the web UI's page, and its inferred types name Preact's inner packages.
+  const exclude = ["../../plugins/ui/page"];
   const project = join(work, "tsconfig.json");
-  writeFileSync(project, JSON.stringify({ extends: "../../tsconfig.json", compilerOptions, include }));
+  writeFileSync(project, JSON.stringify({ extends: "../../tsconfig.json", compilerOptions, include, exclude }));
 
   const [command, ...args] = scriptCommand("node_modules/typescript/bin/tsc", "-p", project);
   run(command, args);
