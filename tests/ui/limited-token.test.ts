@@ -68,6 +68,17 @@ describe("a limited token", needsChromium, () => {
       await sees(page, 'key "payroll/c" { policy = "read" }');
     }));
 
+  it("the Locks page counts a waiter during the lock delay, for a token that may see only that lock", async () => {
+    const session = (command: string) => agent.send("PUT", "session/create", { Name: `Consul lock for '${command}' at 'job'` });
+    const [holder, waiter] = await Promise.all([session("backup"), session("restore")]);
+    await agent.send("PUT", `kv/job/.lock?acquire=${holder.ID}`);
+    await agent.send("PUT", `session/destroy/${holder.ID}`);
+    const rules = hcl("node_prefix::read session_prefix::read key_prefix:job/:read");
+    await visitWithRules(rules, "locks", (page) => sees(page, "0 held · 1 waiting"));
+    await agent.send("PUT", `session/destroy/${waiter.ID}`);
+    await agent.send("DELETE", "kv/job/.lock");
+  });
+
   it("Settings lists the names to which a token's permissions are limited", () =>
     visitWithRules(`${teamRules} operator = "read"`, "settings", async (page) => {
       assert.deepEqual(await permissionTable(page), {

@@ -41,9 +41,10 @@ export function claimsOf(sessions: readonly Session[], entries: readonly Entry[]
   });
   for (const { session } of claims) byId.delete(session.ID);
 
-  const heldByName = new Map(claims.filter(({ kind }) => kind === "lock").map(({ path }) => [lockNameOf(path) ?? path, path]));
+  // A free lock has waiters too, while its lock delay lasts.
+  const keysByName = new Map(entries.map(({ Key }) => [lockNameOf(Key) ?? Key, Key]));
   const keyless = [...byId.values()].map((session): Claim => {
-    const path = heldByName.get(wantedLockOf(session));
+    const path = keysByName.get(wantedLockOf(session));
     return path === undefined ? { kind: "idle", session, path: "" } : { kind: "queued", session, path };
   });
   const isIdle = ({ kind }: Claim) => Number(kind === "idle");

@@ -103,7 +103,7 @@ function Cells({ claim, since }: { claim: Claim; since: string | undefined }) {
 function NoSessions({ isFiltered }: { isFiltered: boolean }) {
   const denied = useDenied("session");
   if (denied === undefined) return null;
-  if (denied || isFiltered) return <NoPermission things={t.sessions} rule={rule} />;
+  if (denied || isFiltered) return <NoPermission isEmptyList things={t.sessions} rule={rule} />;
   return (
     <Empty icon="locks" title={t.none}>
       <p class="dim">{t.purpose}</p>
