@@ -121,6 +121,18 @@ export function bulkActions(site: () => Site): void {
       });
     });
 
+  it("a Cancel during the last write says that it came too late", async () => {
+    await fill("late", 2);
+    await visit(site().url("services/late"), {}, async (page) => {
+      const { held } = await holdSecondWrite(page);
+      for (const name of ["Maintenance", "Start maintenance"]) await button(page, name).click();
+      const lastWrite = await held;
+      await button(page, "Cancel").click();
+      await lastWrite.continue();
+      await sees(page, "It was too late to cancel. All changes were made.");
+    });
+  });
+
   it("a deletion can be undone after a reload in its middle", async () => {
     await fill("interrupted", 0);
     await visit(site().url("kv/interrupted/"), {}, async (page) => {

@@ -54,7 +54,12 @@ addEventListener("beforeunload", (event) => {
   if (taskProgress.value.size > 0) event.preventDefault();
 });
 
-export function createTask(lifetime: AbortController, closeDialog: () => void): Task {
+interface TaskHooks extends Pick<Task, "closeDialog"> {
+  /** The user has cancelled during the last write, which has succeeded nonetheless. */
+  onLateCancel(): void;
+}
+
+export function createTask(lifetime: AbortController, { closeDialog, onLateCancel }: TaskHooks): Task {
   const begunIn = cacheScope.peek();
   const isCancelled = () => lifetime.signal.aborted || cacheScope.peek() !== begunIn;
 
@@ -84,6 +89,7 @@ export function createTask(lifetime: AbortController, closeDialog: () => void): 
       }
     }
     showProgress(undefined);
+    if (lifetime.signal.aborted && cacheScope.peek() === begunIn) onLateCancel();
     onEnd?.({ done, uncertain });
   };
   return { isCancelled, closeDialog, forEach };

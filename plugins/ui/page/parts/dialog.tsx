@@ -6,7 +6,7 @@ import { type Count, createTask, type Task, taskProgress } from "../base/task.ts
 import { Button } from "./button.tsx";
 import { Icon } from "./marks.tsx";
 import { t } from "./messages.ts";
-import { Notices } from "./notices.tsx";
+import { Notices, notify } from "./notices.tsx";
 
 /** Aborting `lifetime` cancels the dialog's task. */
 const open = signal<{ readonly dialog: VNode; readonly lifetime: AbortController } | undefined>(undefined);
@@ -29,7 +29,10 @@ export function closeDialog(): void {
 /** Runs `work` as the task of the open dialog, if there is one, and closes that on success. */
 export async function runTask(work: (task: Task) => Promise<unknown>): Promise<void> {
   const own = open.peek();
-  const task = createTask(own?.lifetime ?? new AbortController(), () => own && own === open.peek() && closeDialog());
+  const task = createTask(own?.lifetime ?? new AbortController(), {
+    closeDialog: () => own && own === open.peek() && closeDialog(),
+    onLateCancel: () => notify({ health: "warn", text: t.tooLate }),
+  });
   await work(task);
   task.closeDialog();
 }

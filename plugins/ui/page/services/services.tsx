@@ -15,7 +15,7 @@ import { requestJson } from "../base/api.ts";
 import { useCommands } from "../base/commands.ts";
 import { displayName, formatCount } from "../base/messages.ts";
 import { href, isLocalDatacenter, navigate, route } from "../base/router.ts";
-import type { Task } from "../base/task.ts";
+import { oneByOne, type Task } from "../base/task.ts";
 import { isWebAddress, NotInCatalog, WithCatalog } from "../catalog/detail.tsx";
 import { HealthTimeline, InstanceDots, NameCell, StateCell, Tags } from "../catalog/health.tsx";
 import { useRecentHistory } from "../catalog/history.ts";
@@ -111,10 +111,8 @@ async function register(task: Task, { name, address, port, tags, url }: typeof b
   const ids = Object.keys(await requestJson<object>("GET", "agent/services"));
   if (ids.some((id) => sameName(id, name))) throw new Error(t.taken(name));
   const Checks = url === "" ? [] : [{ HTTP: url, Interval: "10s" }];
-  if (task.isCancelled()) return;
-  await requestJson("PUT", "agent/service/register", {
-    body: { Name: name, Address: address, Port: Number(port), Tags: tags.match(/[^\s,，]+/g), Checks },
-  });
+  const service = { Name: name, Address: address, Port: Number(port), Tags: tags.match(/[^\s,，]+/g), Checks };
+  await task.forEach(oneByOne([service]), ([body]) => requestJson("PUT", "agent/service/register", { body }));
   if (!task.isCancelled()) navigate(href(["services", name]));
   notifyIfDeferred();
 }
