@@ -306,7 +306,7 @@ describe("the service mesh in the web UI", needsChromium, () => {
       await button(page, "Save").click();
       await sees(page.getByRole("alert"), "saving cannot keep it");
       await page.goto(url("/ui/dc1/intentions"));
-      await sees(page, "Your token may not read intentions");
+      await sees(page, "Your token sees no intentions");
     };
     await open(`config/queries/${ID}`, act, { token });
     assert.equal((await api.get(`/v1/query/${ID}`))[0].Token, managementSecret);

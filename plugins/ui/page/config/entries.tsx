@@ -66,7 +66,7 @@ export function Entries() {
     if (lists.some(({ data, error }) => !data && !error)) return <Loading />;
     if (rows.length > 0) return <List tab="entries" rows={rows} partial={partial} />;
     if (failure) return null;
-    if (partial) return <NoPermission things={t.things.entries} rule={readRule} />;
+    if (partial) return <NoPermission isEmptyList things={t.things.entries} rule={readRule} />;
     return (
       <Empty icon="config" title={t.none.entries}>
         <p class="dim">{t.purpose.entries}</p>

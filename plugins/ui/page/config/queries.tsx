@@ -36,7 +36,7 @@ export function Queries() {
     });
     if (rows.length > 0)
       return <List tab="queries" rows={rows.sort((a, b) => compareNames(a.texts[0], b.texts[0]))} partial={partial} />;
-    if (partial) return <NoPermission things={t.things.queries} rule={readRule} />;
+    if (partial) return <NoPermission isEmptyList things={t.things.queries} rule={readRule} />;
     return (
       <Empty icon="config" title={t.none.queries}>
         <p class="dim">{t.purpose.queries}</p>
@@ -96,8 +96,9 @@ export function QueryPage({ id }: { id: string }) {
     const body = withStoredToken(fields, current);
     if (body === undefined) throw new Error(t.tokenHidden);
     await requestJson("PUT", pathOf(id), { query: { dc }, body: { ...body, ID: id } });
-    notify({ text: t.saved(title) });
-    return { kind: "saved", stored: editableJsonOf(await readCurrent(id)) };
+    const stored = await readCurrent(id);
+    notify({ text: t.saved(displayName(titleOf(stored))) });
+    return { kind: "saved", stored: editableJsonOf(stored) };
   };
   const run = async () => {
     if (editableJsonOf(await readCurrent(id)) !== text) throw new Error(t.changedMeanwhile);

@@ -66,7 +66,7 @@ function Overview({ all, live }: { all: readonly Intention[]; live: LiveResult<u
   const catchAll = all.find((one) => isSamePair(one, wildcardPair) && peerOf(one) === "");
   const fallback = useCheck(wildcardPair).data;
   const empty = partial ? (
-    <NoPermission things={t.things} rule={intentionReadAclRule()} />
+    <NoPermission isEmptyList things={t.things} rule={intentionReadAclRule()} />
   ) : (
     <Empty icon="intentions" title={t.none}>
       <p class="dim">{t.purpose}</p>

@@ -74,7 +74,7 @@ export function Page() {
 function NoKeys() {
   const denied = useDenied("key");
   if (denied === undefined) return null;
-  if (denied) return <NoPermission things={t.keys} rule={rule} />;
+  if (denied) return <NoPermission isEmptyList things={t.keys} rule={rule} />;
   return (
     <Empty icon="kv" title={t.noKeys}>
       <p class="dim">{t.purpose}</p>

@@ -65,12 +65,13 @@ interface Permission {
 const isOwnTokenUnknown = (error: Error | undefined): boolean =>
   error !== undefined && isUnknownToken(error.message) && settings.token.value !== "";
 
-export function NoPermission({ things, rule }: Permission) {
+/** `isEmptyList` is for a list that ACLs may have emptied. The token may still read a part. */
+export function NoPermission({ things, rule, isEmptyList }: Permission & { isEmptyList?: boolean }) {
   const { data: token, error } = useLive<{ AccessorID: string }>("acl/token/self", { every: minute });
   if (isOwnTokenUnknown(error)) return <UnknownToken />;
   return (
-    <Empty icon="lock" title={t.mayNotRead(things)}>
-      <p class="dim">{t.ruleNeeded}</p>
+    <Empty icon="lock" title={isEmptyList ? t.seesNone(things) : t.mayNotRead(things)}>
+      <p class="dim">{isEmptyList ? t.ruleForAll : t.ruleNeeded}</p>
       <CopyableLine text={rule} long />
       {token && (
         <p class="small dim">

@@ -86,10 +86,11 @@ function Merge({ path: key, draft, theirs, versions }: ConflictProps<Entry>) {
     merged.regions
       .filter(({ verdict }) => verdicts.includes(verdict))
       .reduce((sum, { mine, theirs }) => sum + Math.max(mine.length, theirs.length), 0);
+  const differing = lines(...sides, "dispute");
   return (
     <>
       <Banner title={t.overtaken(savedAt === undefined ? "" : durationText(now.value - savedAt))}>
-        {t.differences({ all: lines(...sides, "dispute"), merging: lines(...sides) })}{" "}
+        {differing === 0 ? t.sameText : t.differences({ all: differing, merging: lines(...sides) })}{" "}
         {draft.flags !== theirs.Flags && t.flagsDiffer}
       </Banner>
       <div class="diff">

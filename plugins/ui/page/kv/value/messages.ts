@@ -36,6 +36,7 @@ export const t = defineMessages(
     overtaken: (age: string) => `Somebody saved this key${age && ` ${age} ago,`} while you were editing.`,
     differences: ({ all, merging }: { all: number; merging: number }) =>
       `Nothing is overwritten. ${plural(all, "line differs", "lines differ")}; ${plural(merging, "merges by itself", "of them merge by themselves")}.`,
+    sameText: "Nothing is overwritten. Both versions have the same text.",
     headings: { mine: "Yours", theirs: "Theirs" },
     owners: { mine: "yours", theirs: "theirs", both: "both" },
     savedAt: (time: string) => `saved ${time}`,
@@ -103,6 +104,7 @@ export const t = defineMessages(
     upload: "载入文件…",
     overtaken: (age) => `您编辑期间，有人${age && `在 ${age}前`}保存了此键。`,
     differences: ({ all, merging }) => `尚未覆盖任何内容。共有 ${all} 行不同，其中 ${merging} 行可自动合并。`,
+    sameText: "尚未覆盖任何内容。两个版本的文本相同。",
     headings: { mine: "您的版本", theirs: "对方的版本" },
     owners: { mine: "您的", theirs: "对方的", both: "都保留" },
     savedAt: (time) => `保存于 ${time}`,
