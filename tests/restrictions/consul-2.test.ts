@@ -83,6 +83,41 @@ describe("the additions of Consul 2.1", () => {
       assert.match((await send(client, managementSecret, "PUT config", body)).body, error);
     });
 
+  const proxy = { Kind: "connect-proxy", Name: "proxy", Port: 1 };
+  const catalogRegistration = { Node: "far", Address: "10.0.0.1" };
+  const gateway = { Kind: "terminating-gateway", Name: "out" };
+  for (const [field, line, body, reason] of [
+    ["AI", "PUT agent/service/register", { Name: "a", AI: { Role: "agent" } }, /Consul Enterprise/],
+    ["AI", "PUT catalog/register", { ...catalogRegistration, Service: { AI: { Role: "agent" } } }, /Consul Enterprise/],
+    ["AI", "PUT txn", [{ Service: { Verb: "set", Service: { AI: { Role: "agent" } } } }], /Consul Enterprise/],
+    [
+      "LocalServicePorts",
+      "PUT agent/service/register",
+      { ...proxy, Proxy: { LocalServicePorts: [{ Port: 1 }] } },
+      /Consul Enterprise/,
+    ],
+    ["Token", "PUT catalog/register", { ...catalogRegistration, Token: "secret" }, /X-Consul-Token/],
+    ["IDPLogoutURL", "PUT acl/token", { IDPLogoutURL: "https://idp.test" }, /OIDC/],
+    ["CredentialInjection", "PUT config", { ...gateway, CredentialInjection: { UDSPath: "a" } }, /Consul Enterprise/],
+    ["Credential", "PUT config", { ...gateway, Services: [{ Name: "a", Credential: { Mode: "a" } }] }, /Consul Enterprise/],
+    ["Partition", "PUT config", { ...gateway, Partition: "east" }, /Consul Enterprise/],
+  ] as const)
+    it(`${line} says why it refuses the field ${field} of Consul 2.1, and does not call it unknown`, async () => {
+      const { status, body: text } = await send(client, managementSecret, line, body);
+      assert.equal(status, 400);
+      assert.ok(text.includes(field), text);
+      assert.match(text, reason);
+      assert.doesNotMatch(text, /unknown|invalid/);
+    });
+
+  it("PUT /v1/catalog/register accepts the indexes of a node, and empty fields of Consul Enterprise", async () => {
+    const Service = { Service: "a", AI: null, Proxy: { LocalServicePorts: [] } };
+    assert.equal(
+      await manage(client, "PUT catalog/register", { ...catalogRegistration, CreateIndex: 5, ModifyIndex: 6, Service }),
+      true,
+    );
+  });
+
   it("the Name of a token is stored, changed, removed and replicated", async () => {
     const { AccessorID } = await manage(client, "PUT acl/token", { Name: "first" });
     for (const Name of ["second", undefined]) {

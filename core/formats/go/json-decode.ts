@@ -46,7 +46,7 @@ export type GoFields = Readonly<Record<string, GoType>>;
  */
 export type UnsupportedFields = Readonly<Record<string, UnsupportedField>>;
 interface UnsupportedField {
-  /** Says why the field is refused. It follows Go's text for an unknown field. */
+  /** Says why the field is refused. Without it, the error is Go's for an unknown field. */
   readonly rejectReason?: string;
   /** A text that asks for nothing, besides the empty one. */
   readonly neutral?: string;
@@ -169,9 +169,9 @@ function refuseUnlessLater(later: UnsupportedFields, key: string, value: Literal
   const plain = plainName(key);
   const field = Object.entries(later).find(([name]) => plainName(name) === plain)?.[1];
   if (field !== undefined && (field.informs === true || isEmptyOrNeutral(value, field.neutral))) return;
-  const rejectReason = field?.rejectReason === undefined ? "" : ` - ${field.rejectReason}`;
   const shown = key.length > shownNameMax ? `${key.slice(0, shownNameMax)}…` : key;
-  throw new JsonError(`json: unknown field ${goQuote(shown)}${rejectReason}`);
+  if (field?.rejectReason === undefined) throw new JsonError(`json: unknown field ${goQuote(shown)}`);
+  throw new JsonError(`json: unsupported field ${goQuote(shown)} - ${field.rejectReason}`);
 }
 
 /** The same for CamelCase and snake_case. */

@@ -158,7 +158,7 @@ class Decoder {
       const name = fieldNamed(fields, key);
       if (name === undefined) {
         const isRefused = this.#isByUser && !isIgnorable(normalizeKey(key), item);
-        if (isRefused) this.unknownKeys.push(this.#located(unknownKeyMessage(prefix + key)));
+        if (isRefused) this.unknownKeys.push(this.#located(unknownKeyMessage(prefix, key)));
         continue;
       }
 
@@ -324,17 +324,22 @@ function normalizeKey(key: string): string {
   return key.toLowerCase().replaceAll("_", "");
 }
 
+/** Normalized keys that Consul's types have, and that only Consul Enterprise lets users set. */
+const enterpriseKeys: ReadonlySet<string> = new Set(["namespace", "partition", "credential", "credentialinjection"]);
+
 /** Programs write back the entries that they have read, with their indexes. */
 function isIgnorable(key: string, value: Json): boolean {
   if (key === "createindex" || key === "modifyindex" || key === "hash") return true;
-  if (key !== "namespace" && key !== "partition") return false;
+  if (!enterpriseKeys.has(key)) return false;
   return value === "default" || isZeroValue(value);
 }
 
 const namespacePathPattern = /namespace$/i;
 
-function unknownKeyMessage(path: string): string {
+function unknownKeyMessage(prefix: string, key: string): string {
+  const path = prefix + key;
   const message = `invalid config key ${goQuote(path)}`;
   if (namespacePathPattern.test(path)) return `${message}, namespaces are a consul enterprise feature`;
+  if (enterpriseKeys.has(normalizeKey(key))) return `${path} is a feature of Consul Enterprise; leave it out`;
   return message;
 }

@@ -101,6 +101,7 @@ const unsupportedFields = {
   Partition: enterprise,
   AuthMethodNamespace: enterprise,
   NamespaceRules: enterprise,
+  IDPLogoutURL: { rejectReason: "it belongs to logins with OIDC, which are left out" },
 };
 
 export const recordBodyGoTypes = forEachAclTable((shape, table) =>

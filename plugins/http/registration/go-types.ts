@@ -3,7 +3,7 @@
 import * as go from "../../../core/formats/go/json-decode.ts";
 import { type Shape, type StructShape, snakeCase } from "../../../core/formats/schema/schema.ts";
 import { mapFields, omit } from "../../../core/formats/schema/table.ts";
-import { unsupportedUpstreamFields } from "../../../core/state/config/definitions/unsupported-fields.ts";
+import { unsupportedProxyFields } from "../../../core/state/config/definitions/unsupported-fields.ts";
 import { proxyShape } from "../../../core/state/connect/proxy-shape.ts";
 
 /** Types for kinds of scalars. A kind without one takes any value, as durations do. */
@@ -49,11 +49,7 @@ function goType(shape: Shape, name: string, scalars: Scalars, unsupported: Unsup
     return shape.goName === undefined ? scalar : ({ ...scalar, goName: shape.goName } as go.GoType);
   }
   if (shape.goName) return goTypeOfTable(shape, { scalars, unsupported });
-  return go.struct(
-    `structs.${name}`,
-    withSnakeCaseAliases(goFieldsOfShape(shape, scalars)),
-    name === "Upstream" ? unsupportedUpstreamFields : {},
-  );
+  return go.struct(`structs.${name}`, withSnakeCaseAliases(goFieldsOfShape(shape, scalars)), unsupportedProxyFields[name]);
 }
 
 export const proxyConfigGoType = go.customUnmarshaler(goType(proxyShape, "ConnectProxyConfig", { int: go.safeInt }));

@@ -30,6 +30,7 @@ export const unsupportedQueryTargetFields: UnsupportedFields = {
 
 export const unsupportedServiceFields: UnsupportedFields = {
   ...unsupportedNodeFields,
+  AI: { rejectReason: "AI services are a Consul Enterprise feature" },
   // Replies of agents have these two fields, and programs copy replies into registrations.
   ContentHash: { informs: true },
   Datacenter: { informs: true },
@@ -44,6 +45,10 @@ export const unsupportedRegistrationFields: UnsupportedFields = {
   ...unsupportedNodeFields,
   // Old clients in Python repeat the token here.
   WriteRequest: { informs: true },
+  Token: { rejectReason: "Send the token in the header X-Consul-Token" },
+  // Programs copy nodes from replies into registrations.
+  CreateIndex: { informs: true },
+  ModifyIndex: { informs: true },
 };
 
 export const unsupportedIntentionFields: UnsupportedFields = {
@@ -54,6 +59,10 @@ export const unsupportedIntentionFields: UnsupportedFields = {
   JWT: { rejectReason: "A JWT can be required only in a service-intentions entry" },
 };
 
-export const unsupportedUpstreamFields: UnsupportedFields = {
-  DestinationPort: { rejectReason: unsupported("Upstreams with named ports") },
+const namedPortsInMesh = { rejectReason: "Named ports in the service mesh are a Consul Enterprise feature" };
+
+/** By the name of a proxy's struct. */
+export const unsupportedProxyFields: Readonly<Record<string, UnsupportedFields>> = {
+  ConnectProxyConfig: { LocalServicePorts: namedPortsInMesh },
+  Upstream: { DestinationPort: namedPortsInMesh },
 };
