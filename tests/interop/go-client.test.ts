@@ -60,7 +60,7 @@ const knownFailures: Readonly<Record<string, (output: string) => void>> = {
   // Their versions of 1.21 expect these answers (tests/recordings/api-package.test.ts).
   TestAPI_AgentConnectAuthorize: (output) => assert.match(output, /expected: "Default behavior configured by ACLs"/),
   TestAPI_AgentMetrics: (output) => assert.match(output, /missing runtime metrics/),
-  TestAPI_AgentService: (output) => assert.match(output, /\+ +ContentHash: .*"3e352f348d44f7eb"/),
+  TestAPI_AgentService: (output) => assert.match(output, /\+ +ContentHash: .*"1d5d568c14309fa8"/),
   TestAPI_ConnectCAConfig_get_set: (output) => assert.match(output, /\+ +RotationPeriod: \(time\.Duration\) 0/),
 };
 

@@ -1,5 +1,5 @@
 /**
- * Answers that the tests of the Go package `api` of Consul 1.21 check, and that no recording has.
+ * Answers that the tests of the Go package `api` of Consul 2.1 check, and that no recording has.
  * No distribution packages those tests, so their requests are repeated here. The second group has
  * answers and effects that follow from Consul's source.
  */
@@ -26,7 +26,7 @@ async function send({ fetch }: Agent, line: string, body?: unknown, token = "") 
   return JSON.parse(text || "null");
 }
 
-describe("responses that the Go client of Consul 1.21 expects", () => {
+describe("responses that the Go client of Consul 2.1 expects", () => {
   it("GET /v1/config/ingress-gateway returns all limits in Defaults, and only the set ones in a service", async () => {
     await using agent = await createAgent();
     const Listeners = [{ Port: 1, Protocol: "tcp", Services: [{ Name: "a", Hosts: null, MaxConnections: 7 }] }];
@@ -115,7 +115,7 @@ describe("responses that the Go client of Consul 1.21 expects", () => {
     await assert.rejects(list("root"), { message: "403 ACL not found" });
   });
 
-  it("GET /v1/agent/service/:id returns the same ContentHash as Consul 1.21 for a service", async () => {
+  it("GET /v1/agent/service/:id returns the same ContentHash as Consul 2.1 for a service", async () => {
     await using agent = await createAgent();
     const Checks = [{ TTL: "15s" }, { TTL: "30s" }];
     await send(agent, "PUT agent/service/register", { Name: "foo", Tags: ["bar", "baz"], Port: 8000, Checks });
@@ -128,18 +128,28 @@ describe("responses that the Go client of Consul 1.21 expects", () => {
       Address: "",
       Weights: { Passing: 1, Warning: 1 },
       EnableTagOverride: false,
-      ContentHash: "3e352f348d44f7eb",
+      ContentHash: "1d5d568c14309fa8",
       Datacenter: "dc1",
     });
   });
 
-  it("GET /v1/agent/service/:id returns the same ContentHash as Consul 1.21 for a sidecar proxy", async () => {
+  it("GET /v1/agent/service/:id returns the same ContentHash as Consul 2.1 for a sidecar proxy", async () => {
     await using agent = await createAgent();
     const Config = { protocol: "http" };
     const Upstreams = [{ DestinationName: "web", LocalBindPort: 9191, Config }];
     const SidecarService = { Proxy: { Mode: "transparent", Config, Upstreams } };
     await send(agent, "PUT agent/service/register", { Name: "m", Port: 82, Connect: { SidecarService } });
-    assert.equal((await send(agent, "GET agent/service/m-sidecar-proxy")).ContentHash, "7a533b08fd5e803b");
+    assert.equal((await send(agent, "GET agent/service/m-sidecar-proxy")).ContentHash, "ad9e2ca1ccf31b46");
+  });
+
+  it("GET /v1/agent/service/:id returns the same ContentHash as Consul 2.1 for a service with named ports", async () => {
+    await using agent = await createAgent();
+    const Ports = [
+      { Name: "http", Port: 8080, Default: true },
+      { Name: "metrics", Port: 9090 },
+    ];
+    await send(agent, "PUT agent/service/register", { Name: "p", Ports });
+    assert.equal((await send(agent, "GET agent/service/p")).ContentHash, "7c2a504a7c99b592");
   });
 
   it("GET /v1/acl/token/:id?expanded on a client agent returns the server's ACL settings", async () => {

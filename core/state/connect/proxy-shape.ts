@@ -20,7 +20,7 @@ const compact = (fields: StructShape["fields"]) =>
 const freeForm = unfilterable(map(anything));
 const meshGateway = emitEmpty(compact({ Mode: text }));
 
-const upstream = compact({
+export const upstreamShape = compact({
   DestinationType: emitEmpty(text),
   DestinationNamespace: text,
   DestinationPartition: text,
@@ -53,7 +53,7 @@ export const proxyShape = compact({
   LocalServiceSocketPath: text,
   Mode: emitEmpty(text),
   Config: freeForm,
-  Upstreams: list(upstream),
+  Upstreams: list(upstreamShape),
   MeshGateway: meshGateway,
   Expose: emitEmpty(compact({ Checks: flag, Paths: list(exposedPath) })),
   TransparentProxy: compact({ OutboundListenerPort: int, DialedDirectly: flag }),
@@ -66,5 +66,5 @@ const ifSet = { isAlwaysShown: false };
 /** An agent shows its own services with fewer empty fields than the catalog does. */
 export const agentProxyShape = shapeVariant(proxyShape, {
   Mode: ifSet,
-  Upstreams: list(shapeVariant(upstream, { DestinationType: ifSet, Datacenter: ifSet })),
+  Upstreams: list(shapeVariant(upstreamShape, { DestinationType: ifSet, Datacenter: ifSet })),
 });
