@@ -15,6 +15,7 @@ const noPeering = "Cluster peerings are not supported by this agent: federate th
 const noEnvoy = "This route is not supported by this agent: it serves Envoy's metrics, gateways or transparent proxies";
 
 const leftOutPaths: readonly (readonly [path: string, methods: readonly Method[], reason: string])[] = [
+  ["/api/multicluster/v2/", ["GET", "PUT", "DELETE"], noPeering],
   ["/v1/internal/federation-states", ["GET"], noFederationStates],
   ["/v1/internal/federation-states/mesh-gateways", ["GET"], noFederationStates],
   ["/v1/internal/federation-state/", ["GET"], noFederationStates],

@@ -155,6 +155,7 @@ export const unsupportedFeaturesTopic: OperationGroup = {
     datacenter: "The name of a datacenter.",
     name: "The name of a feature gate or of a gateway.",
     path: "A path at the provider of metrics.",
+    resource: "The kind and the name of a resource.",
   },
   operations: {
     "GET /v1/peerings": { ...empty("List peerings"), acl: "`peering:read`" },
@@ -170,6 +171,9 @@ export const unsupportedFeaturesTopic: OperationGroup = {
     "GET /v1/internal/ui/metrics-proxy/{path}": refused("Read the metrics of Envoy", "Envoy"),
     "POST /v1/peering/establish": refused("Establish a peering", "cluster peering"),
     "POST /v1/peering/token": refused("Create a peering token", "cluster peering"),
+    "GET /api/multicluster/v2/{resource}": refused("Read an export of the v2 API", "cluster peering"),
+    "PUT /api/multicluster/v2/{resource}": refused("Write an export of the v2 API", "cluster peering"),
+    "DELETE /api/multicluster/v2/{resource}": refused("Delete an export of the v2 API", "cluster peering"),
     "GET /v1/operator/features": refused("List feature gates", "feature gates"),
     "GET /v1/operator/feature/{name}": refused("Read a feature gate", "feature gates"),
     "PUT /v1/operator/feature/{name}": refused("Set a feature gate", "feature gates"),
