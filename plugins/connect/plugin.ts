@@ -87,7 +87,7 @@ function setUpServer({ agent, runtime, logger, rpc, extend }: InternalContext<un
   const provider = new CaProvider(signing);
   const ca = new Ca({ ...signing, provider, datacenters, acl: rpc.acl });
   extend(queryPrerequisites, provider);
-  extend(gaugeEmitters, createCaExpiryEmitter(runtime, server));
+  extend(gaugeEmitters, createCaExpiryEmitter(runtime, server, config.datacenter));
 
   const leading = { clock, crypto, config, currentConfig, tokens, logger, warnings, catalog, store, datacenters, provider, raft };
   for (const routine of [intentionReplicationRoutine(leading), new CaLeaderRoutine(leading), configEntryLeaderRoutine(leading)])

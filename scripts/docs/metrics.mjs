@@ -15,8 +15,8 @@ const introduction = [
     agent can also send them to [statsd, statsite and DogStatsD](configuration.md#telemetry).`),
   fill(`A counter adds up events, and a gauge holds its latest value. A sample records single measurements, and Prometheus
     gets it as a summary. Times are in milliseconds. A metric appears when it gets its first value.`),
-  fill(`Names, types, units and labels are those of Consul 1.21, so its dashboards and alerts keep working.
-    ${link("A few of its metrics", "Absent metrics")} have no meaning here.`),
+  fill(`Names, types, units and labels are those of Consul 2.1, so its dashboards and alerts keep working.
+    ${link("A few of its metrics", "Absent metrics")} are absent.`),
   fill(`Every name begins with ${key("telemetry.metrics_prefix")}, which this page leaves out: \`raft.apply\` is
     \`consul.raft.apply\`, and \`consul_raft_apply\` in Prometheus. Set ${key("telemetry.disable_hostname")}, or the names of
     gauges also have the host name once Prometheus or another receiver is configured.`),

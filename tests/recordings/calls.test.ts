@@ -1,23 +1,23 @@
-/** Calls across the whole API, as a client agent of Consul 1.21 made and answered them. */
+/** Calls across the whole API, as a client agent of Consul made and answered them. */
 import { createRuntime } from "../../adapters/runtimes/node/runtime.ts";
 import { Fields } from "../../core/formats/codec/fields.ts";
 import { type Address, formatAddress } from "../../core/ports/mod.ts";
 import { RpcClient } from "../../core/protocols/rpc/client.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import {
+  clusterIdIn,
   type Exchange,
   httpRecording,
   Replay,
   recordedClient,
   recordedServer,
+  recordedVersions,
   recording,
   registerRecordedClient,
   rpcRecording,
 } from "../support/recordings.ts";
 import { waitFor, waitLimit } from "../support/wait-limit.ts";
 
-/** The recorded requests for certificates name this trust domain. */
-const connect = { ca_config: { cluster_id: "4509dfc4-d5d7-4d58-056e-4c07d990a69b" } };
 const headers = { "X-Consul-Token": "root" };
 
 const ofBoth = {
@@ -48,59 +48,92 @@ const ofHttp = {
   "health *: headers.x-consul-query-backend": "under servers of Consul, our agents use blocking queries",
   "health cached: headers": "only in Consul does a blocking query fill the cache",
   "ui services: body.*.ConnectedWithGateway": "only Consul's own web UI reads it",
-  "usage: body.Usage.*.inference-gateway": "Consul counts this kind since 2.1",
   "ui overview: headers": "ours is a blocking query",
 };
 
-describe("the recorded calls of Consul 1.21", () => {
-  it("a server's responses to a Consul 1.21 client's recorded RPC calls match the recording", async () => {
-    const { server, rpc } = await recordedServer({ connect });
-    await using _ = server;
-    await registerRecordedClient(server, {
-      ID: "65611215-cb7d-4ae1-d956-008a983e8883",
-      NodeMeta: { "consul-version": "1.21.4" },
-    });
-    const replay = new Replay(ofRpc);
-    await replay.rpc(rpc, [...rpcRecording("rpc/start-and-idle"), ...rpcRecording("rpc/calls")]);
-    replay.finish();
-  });
+const ofLongerRun = {
+  "coords*: body": "the recorded agents had run long enough to store coordinates",
+  "ui overview*: body.Nodes": "Consul's overview lags behind the catalog",
+  "ui overview*: body.Checks": "Consul's overview lags behind the catalog",
+};
 
-  it("a client agent's HTTP responses match those recorded from Consul 1.21", async () => {
-    await using server = (await recordedServer({ connect })).server;
-    await using client = await recordedClient(server);
-    const replay = new Replay(ofHttp);
-    const count = async (path: string) => Object.keys((await (await client.fetch(path, { headers })).json()) as object).length;
-    for (const exchange of httpRecording("http/calls")) {
-      await replay.http(client.fetch, [exchange]);
-      if (exchange.request.path !== "/v1/agent/service/register") continue;
-      const counts = () => Promise.all(["/v1/agent/services", "/v1/catalog/services?filter=Node==c"].map(count));
-      await waitFor(counts, ([local, synced]) => local === synced);
-    }
-    replay.finish();
-  });
+const ofVersions = {
+  "2.1": {
+    rpc: { ...ofLongerRun, "*/Operator.FeatureGateGet": "there are no feature gates" },
+    http: {
+      ...ofLongerRun,
+      "health *blocking*: headers.x-consul-knownleader": "Consul says false whenever it answers from a stream",
+      "*: body.*.ServicePorts": "we leave it out if it is empty",
+      "*: body.*.ServiceAI": "only Consul Enterprise fills it",
+    },
+    self: {},
+  },
+  "1.21": {
+    rpc: {},
+    http: { "usage: body.Usage.*.inference-gateway": "Consul counts this kind since 2.1" },
+    self: { "*: body.Config.BindAddr": "Consul has it since 1.22" },
+  },
+};
 
-  it("GET /v1/agent/self and the Serf tags match those recorded from Consul 1.21", async () => {
-    await using server = (await recordedServer({ bootstrap: true })).server;
-    await using client = await recordedClient(server);
-    const replay = new Replay({
-      "*: body.*Tags.proconsul": "our agents know each other by it",
-      "*: body.*Tags.proconsul_start": "a new leader learns by it that an agent has restarted",
-      "*: body.*Tags.proconsul_warnings": "it marks the agents that report their warnings",
-      "*: body.*Tags.grpc_tls_port": "there is no gRPC port for Envoy",
-      "*: body.*Tags.*port": "the agents have free ports",
-      "*: body.*Port": "the agents have free ports",
-      "*: body.*Tags.acls": "agents of 1.8 read it also from clients",
-      "*: body.Config.BindAddr": "Consul has it since 1.22",
-      "server: body.xDS": "there is no gRPC port for Envoy",
+describe("the recorded calls of Consul", () => {
+  for (const version of recordedVersions) {
+    const connect = { ca_config: { cluster_id: clusterIdIn(rpcRecording(`${version}/rpc/calls`)) } };
+
+    it(`a server's responses to a Consul ${version} client's recorded RPC calls match the recording`, async () => {
+      const { server, rpc } = await recordedServer({ connect });
+      await using _ = server;
+      await registerRecordedClient(server, {
+        ID: "65611215-cb7d-4ae1-d956-008a983e8883",
+        NodeMeta: { "consul-version": version },
+      });
+      const replay = new Replay({ ...ofRpc, ...ofVersions[version].rpc });
+      await replay.rpc(rpc, [...rpcRecording(`${version}/rpc/start-and-idle`), ...rpcRecording(`${version}/rpc/calls`)]);
+      replay.finish();
     });
-    const get = async (agent: typeof client, path: string) => (await agent.fetch(`/v1/agent/${path}`, { headers })).json();
-    const contract = (self: unknown) => ({ ...(self as object), DebugConfig: null, Stats: null, Coord: null });
-    for (const [name, agent] of Object.entries({ server, client }))
-      replay.compare(name, contract(recording<Exchange>(`http/agent-self-${name}`).body), contract(await get(agent, "self")));
-    const lan = ((await get(server, "members")) as { Name: string }[]).sort((left, right) => left.Name.localeCompare(right.Name));
-    replay.compare("members", recording("rpc/serf-tags"), { lan, wan: await get(server, "members?wan=1") });
-    replay.finish();
-  });
+
+    it(`a client agent's HTTP responses match those recorded from Consul ${version}`, async () => {
+      await using server = (await recordedServer({ connect })).server;
+      await using client = await recordedClient(server);
+      const replay = new Replay({ ...ofHttp, ...ofVersions[version].http });
+      const count = async (path: string) => Object.keys((await (await client.fetch(path, { headers })).json()) as object).length;
+      for (const exchange of httpRecording(`${version}/http/calls`)) {
+        await replay.http(client.fetch, [exchange]);
+        if (exchange.request.path !== "/v1/agent/service/register") continue;
+        const counts = () => Promise.all(["/v1/agent/services", "/v1/catalog/services?filter=Node==c"].map(count));
+        await waitFor(counts, ([local, synced]) => local === synced);
+      }
+      replay.finish();
+    });
+
+    it(`GET /v1/agent/self and the Serf tags match those recorded from Consul ${version}`, async () => {
+      await using server = (await recordedServer({ bootstrap: true })).server;
+      await using client = await recordedClient(server);
+      const replay = new Replay({
+        "*: body.*Tags.proconsul": "our agents know each other by it",
+        "*: body.*Tags.proconsul_start": "a new leader learns by it that an agent has restarted",
+        "*: body.*Tags.proconsul_warnings": "it marks the agents that report their warnings",
+        "*: body.*Tags.grpc_tls_port": "there is no gRPC port for Envoy",
+        "*: body.*Tags.*port": "the agents have free ports",
+        "*: body.*Port": "the agents have free ports",
+        "*: body.*Tags.acls": "agents of 1.8 read it also from clients",
+        "server: body.xDS": "there is no gRPC port for Envoy",
+        ...ofVersions[version].self,
+      });
+      const get = async (agent: typeof client, path: string) => (await agent.fetch(`/v1/agent/${path}`, { headers })).json();
+      const contract = (self: unknown) => ({ ...(self as object), DebugConfig: null, Stats: null, Coord: null });
+      for (const [name, agent] of Object.entries({ server, client }))
+        replay.compare(
+          name,
+          contract(recording<Exchange>(`${version}/http/agent-self-${name}`).body),
+          contract(await get(agent, "self")),
+        );
+      const lan = ((await get(server, "members")) as { Name: string }[]).sort((left, right) =>
+        left.Name.localeCompare(right.Name),
+      );
+      replay.compare("members", recording(`${version}/rpc/serf-tags`), { lan, wan: await get(server, "members?wan=1") });
+      replay.finish();
+    });
+  }
 
   it("the Health.ServiceNodes RPC filters unhealthy instances by HealthFilterType", async () => {
     const { server, rpc } = await recordedServer();

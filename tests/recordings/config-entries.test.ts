@@ -1,6 +1,6 @@
-/** Config entries, discovery chains and intentions are answered as Consul 1.21 answered them. */
+/** Config entries, discovery chains and intentions are answered as Consul answered them. */
 import { describe, it } from "../support/harness.ts";
-import { httpRecording, Replay, recordedClient, recordedServer, rpcRecording } from "../support/recordings.ts";
+import { httpRecording, Replay, recordedClient, recordedServer, recordedVersions, rpcRecording } from "../support/recordings.ts";
 
 const omitted = "the kind is left out";
 const omittedKinds = ["exported-services", "*-certificate", "api-gateway", "*-route"];
@@ -22,17 +22,18 @@ const intended = {
   "rpc/intentions": { "check */Intention.Check: body": "our reply has the meta data of a query, too" },
 };
 
-describe("the recordings of Consul 1.21", () => {
-  for (const [name, differences] of Object.entries(intended))
-    it(`responses match the Consul 1.21 recording ${name}`, async () => {
-      const { server, rpc } = await recordedServer();
-      await using _ = server;
-      const replay = new Replay(differences);
-      if (name.startsWith("rpc/")) await replay.rpc(rpc, rpcRecording(name));
-      else {
-        await using client = await recordedClient(server);
-        await replay.http(client.fetch, httpRecording(name));
-      }
-      replay.finish();
-    });
+describe("the recordings of Consul", () => {
+  for (const version of recordedVersions)
+    for (const [name, differences] of Object.entries(intended))
+      it(`responses match the Consul ${version} recording ${name}`, async () => {
+        const { server, rpc } = await recordedServer();
+        await using _ = server;
+        const replay = new Replay(differences);
+        if (name.startsWith("rpc/")) await replay.rpc(rpc, rpcRecording(`${version}/${name}`));
+        else {
+          await using client = await recordedClient(server);
+          await replay.http(client.fetch, httpRecording(`${version}/${name}`));
+        }
+        replay.finish();
+      });
 });

@@ -11,16 +11,19 @@ import { waitFor } from "../support/wait-limit.ts";
 type Checks = Record<string, { Type: string; Output: string; Status: string }>;
 const headers = { "X-Consul-Token": "root" };
 
+const ofRecentVersions = {
+  "checks: body.*.Interval": 'we show none as "", and never as "0s"',
+  "checks: body.*.Timeout": 'we show none as "", and never as "0s"',
+  "catalog: body.Services.*.TaggedAddresses": "there are no virtual IPs",
+};
+
 const differences: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "1.8.7": {
     "checks: body.*.Interval": "1.21 shows it",
     "checks: body.*.Timeout": "1.21 shows it",
   },
-  "1.21": {
-    "checks: body.*.Interval": 'we show none as "", and never as "0s"',
-    "checks: body.*.Timeout": 'we show none as "", and never as "0s"',
-    "catalog: body.Services.*.TaggedAddresses": "there are no virtual IPs",
-  },
+  "1.21": ofRecentVersions,
+  "2.1": ofRecentVersions,
 };
 
 /** A probe may or may not have run yet. */
@@ -36,7 +39,7 @@ function withoutResults(checks: Checks): Checks {
 describe("the data directory of a client agent", () => {
   for (const [version, intended] of Object.entries(differences))
     it(`a client loads services, checks, TTL states, maintenance and tokens from a Consul ${version} data directory`, async () => {
-      const folder = `data-dirs/${version}`;
+      const folder = `${version === "1.8.7" ? "1.21" : version}/data-dirs/${version}`;
       const { config, tokens } = recording<{ config: object; tokens: Record<string, string> }>(`${folder}/made-by`);
       await using server = (await recordedServer()).server;
       const put = (path: string, body: object) => server.fetch(path, { method: "PUT", headers, body: JSON.stringify(body) });
@@ -46,7 +49,8 @@ describe("the data directory of a client agent", () => {
       }
       const dataDir = temporaryFolder();
       cpSync(recordingPath(`${folder}/data`), dataDir, { recursive: true });
-      const comparable = (json: unknown) => (version === "1.21" ? json : JSON.parse(withoutChangesSince18(JSON.stringify(json))));
+      const comparable = (json: unknown) =>
+        version !== "1.8.7" ? json : JSON.parse(withoutChangesSince18(JSON.stringify(json)));
 
       // The second start reads the files under their new names.
       for (const _ of [1, 2]) {

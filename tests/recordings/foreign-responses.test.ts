@@ -1,19 +1,8 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { bodyStartBytes, isForeignResponse } from "../../core/formats/http-api/foreign-response.ts";
 import { assert, it } from "../support/harness.ts";
-import { root } from "../support/program.ts";
+import { type Exchange, httpRecording, recordedVersions } from "../support/recordings.ts";
 
-interface Recording {
-  readonly name: string;
-  readonly request: { readonly method: string; readonly path: string };
-  readonly status: number;
-  readonly headers: Readonly<Record<string, string>>;
-  readonly body?: unknown;
-  readonly text?: string;
-}
-
-function isTakenForProxy({ request, status, headers, body, text }: Recording): boolean {
+function isTakenForProxy({ request, status, headers, body, text }: Exchange): boolean {
   const content = text ?? JSON.stringify(body) ?? "";
   return isForeignResponse({
     method: request.method,
@@ -24,10 +13,11 @@ function isTakenForProxy({ request, status, headers, body, text }: Recording): b
   });
 }
 
-for (const file of ["calls", "config-entries", "intentions"])
-  it(`no response of Consul 1.21 in ${file}.json is taken for a proxy's`, () => {
-    const path = join(root, `tests/vectors/consul-1.21/http/${file}.json`);
-    const recordings: readonly Recording[] = JSON.parse(readFileSync(path, "utf8"));
-    const mistaken = recordings.filter(isTakenForProxy).map(({ name }) => name);
-    assert.deepEqual(mistaken, []);
-  });
+for (const version of recordedVersions)
+  for (const file of ["calls", "config-entries", "intentions"])
+    it(`no response of Consul ${version} in ${file}.json is taken for a proxy's`, () => {
+      const mistaken = httpRecording(`${version}/http/${file}`)
+        .filter(isTakenForProxy)
+        .map(({ name }) => name);
+      assert.deepEqual(mistaken, []);
+    });

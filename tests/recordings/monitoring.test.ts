@@ -1,10 +1,10 @@
-/** What monitoring tools read from an agent, compared with recordings of Consul 1.21. */
+/** What monitoring tools read from an agent, compared with recordings of Consul. */
 import { Resolver } from "node:dns/promises";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { createAgent } from "../support/embedded.ts";
 import { Group } from "../support/group.ts";
-import { connectTo, GrpcClient } from "../support/grpc.ts";
+import { connectTo, GrpcClient, request } from "../support/grpc.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { RunningAgent, root, temporaryFolder } from "../support/program.ts";
 import { recordedServer, recording, recordingPath } from "../support/recordings.ts";
@@ -14,7 +14,7 @@ const headers = { "X-Consul-Token": "root" };
 
 /** Rows such as "consul_api_http summary method,path". */
 function recordedMetrics(): readonly string[] {
-  const [, ...rows] = readFileSync(recordingPath("monitoring/metrics.tsv"), "utf8").trimEnd().split("\n");
+  const [, ...rows] = readFileSync(recordingPath("2.1/monitoring/metrics.tsv"), "utf8").trimEnd().split("\n");
   return rows.map((row) => row.replaceAll("\t", " ").trimEnd());
 }
 
@@ -61,8 +61,8 @@ async function use(agent: RunningAgent): Promise<void> {
   await resolver.resolve4("consul.service.consul").catch(() => []);
 }
 
-describe("metrics, compared with Consul 1.21", () => {
-  it("a small cluster reports each metric of Consul 1.21 with its type and labels, unless the reference lists it as absent", async (test) => {
+describe("metrics, compared with Consul 2.1", () => {
+  it("a small cluster reports each metric of Consul 2.1 with its type and labels, unless the reference lists it as absent", async (test) => {
     const hcl = `acl { enabled = true tokens { initial_management = "root" agent_recovery = "recovery" } }
       telemetry { prometheus_retention_time = "1h" disable_hostname = true prefix_filter = ["+consul.rpc.server.call"] }`;
     const snapshots = 'raft_snapshot_threshold = 16 raft_trailing_logs = 4 raft_snapshot_interval = "1s"';
@@ -78,7 +78,9 @@ describe("metrics, compared with Consul 1.21", () => {
     await client.request("PUT", `/v1/agent/join/127.0.0.1:${ports.serfLan}`, "", { "X-Consul-Token": "recovery" });
     const connection = await connectTo({ host: "127.0.0.1", port: ports.server });
     test.after(() => connection.abort(new Error("the test has ended")));
-    await new GrpcClient(connection).subscribe("web").shows();
+    const grpc = new GrpcClient(connection);
+    await grpc.subscribe("web").shows();
+    await grpc.status(grpc.send("/hashicorp.consul.internal.peering.PeeringService/PeeringList", request({})));
 
     const absent = documentedAsAbsent();
     const isOfThisSystem = (row: string) => process.platform === "linux" || !/^process_(?!cpu|resident|start)/.test(row);
@@ -94,7 +96,7 @@ describe("metrics, compared with Consul 1.21", () => {
     };
     await waitFor(scrape, ({ length }) => length === 0);
 
-    assert.equal(recordedMetrics().length, 157);
+    assert.equal(recordedMetrics().length, 176);
     assert.deepEqual(
       [...reported].filter((row) => absent.test(row) || row.startsWith("consul_http_")),
       [],
@@ -117,7 +119,7 @@ describe("/v1/agent/self, compared with Consul 1.21", () => {
   it("GET /v1/agent/self has the fields and types of Consul 1.21, except those about xDS and goroutines", async () => {
     await using server = (await recordedServer()).server;
     const ours = shapeOf(await selfOf(server));
-    const theirs = shapeOf(recording("monitoring/agent-self"));
+    const theirs = shapeOf(recording("1.21/monitoring/agent-self"));
     assert.deepEqual(
       {
         missing: theirs.filter((row) => !ours.includes(row) && !row.startsWith(".xDS")),

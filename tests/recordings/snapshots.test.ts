@@ -1,4 +1,4 @@
-/** Snapshots of Consul 1.21 and 1.8.7 restore, and then give the answers that Consul 1.21 gave. */
+/** Snapshots of Consul 2.1, 1.21 and 1.8.7 restore, and then give the answers that Consul gave. */
 import { readFileSync } from "node:fs";
 import { createAgent } from "../support/embedded.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -8,6 +8,7 @@ const headers = { "X-Consul-Token": "root" };
 
 /** For each snapshot, what its refusal names. It is then restored in part. */
 const dropped: Readonly<Record<string, RegExp | undefined>> = {
+  "2.1-rich": undefined,
   "1.21-plain": undefined,
   "1.21-usual": undefined,
   "1.21-rich": undefined,
@@ -28,6 +29,7 @@ const leftOutKinds = (...kinds: string[]) =>
   Object.fromEntries(kinds.map((kind) => [`GET /v1/config/${kind}`, "it is left out"]));
 
 const differences: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  "2.1-rich": noTransparentProxies,
   "1.21-usual": patchedBuild,
   "1.21-rich": { ...patchedBuild, ...noTransparentProxies },
   "1.8.7-rich": {
@@ -58,7 +60,8 @@ function withoutServers(exchanges: readonly Exchange[]): readonly Exchange[] {
 describe("a recorded snapshot", () => {
   for (const [name, rejection] of Object.entries(dropped)) {
     it(`Consul snapshot ${name} restores to the recorded responses, also after another save and restore`, async () => {
-      const path = recordingPath(`snapshots/${name}.snap`);
+      const stem = `${name.startsWith("2.1") ? "2.1" : "1.21"}/snapshots/${name}`;
+      const path = recordingPath(`${stem}.snap`);
       const acl = { enabled: true, default_policy: "deny", tokens: { initial_management: "root", agent: "root" } };
       await using server = await createAgent({
         config: { node_name: "restored", acl, restore: path, restore_partial: rejection !== undefined },
@@ -66,7 +69,7 @@ describe("a recorded snapshot", () => {
       const restore = (body: BodyInit) => server.fetch("/v1/snapshot", { method: "PUT", headers, body });
       const expectResponses = async (): Promise<void> => {
         const replay = new Replay({ ...fenceOffset, ...differences[name] });
-        await replay.http(server.fetch, withoutServers(httpRecording(`snapshots/${name}.answers`)));
+        await replay.http(server.fetch, withoutServers(httpRecording(`${stem}.answers`)));
         replay.finish();
       };
       if (rejection !== undefined) assert.match(await (await restore(new Uint8Array(readFileSync(path)))).text(), rejection);

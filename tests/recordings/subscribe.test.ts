@@ -1,5 +1,5 @@
 /**
- * Sends our server the bytes that agents of Consul 1.21 sent to theirs, and makes the same changes.
+ * Sends our server the bytes that agents of Consul sent to theirs, and makes the same changes.
  * Before each change, and at the end, every stream must add up to what the recorded one did.
  */
 import { Buffer } from "node:buffer";
@@ -12,7 +12,15 @@ import { createAgent } from "../support/embedded.ts";
 import { connectTo, type Decoded, GrpcClient, messagesIn, subscribePath, viewOf } from "../support/grpc.ts";
 import { assert, type Cleanup, describe, itWithCleanup as it } from "../support/harness.ts";
 import { flag, frame, framesIn, frameType, Http2Peer, preface } from "../support/http2-peer.ts";
-import { type Exchange, httpRecording, recordedClient, recordedServer, recording } from "../support/recordings.ts";
+import {
+  type Exchange,
+  httpRecording,
+  type RecordedVersion,
+  recordedClient,
+  recordedServer,
+  recordedVersions,
+  recording,
+} from "../support/recordings.ts";
 import { ResponseDiff, withoutEmpty } from "../support/response-diff.ts";
 import { createRuntime } from "../support/this-runtime.ts";
 import { tlsFiles, verifyAll } from "../support/tls-files.ts";
@@ -170,14 +178,14 @@ interface Scene {
 
 const withoutAcls = { acl: { enabled: false } };
 
-async function replay(test: Cleanup, name: string, scene: Scene = {}): Promise<void> {
+async function replay(test: Cleanup, version: RecordedVersion, name: string, scene: Scene = {}): Promise<void> {
   const { server, rpc } = await recordedServer(scene.server ?? withoutAcls);
   test.after(() => server.stop());
   const client = scene.hasClient ? await recordedClient(server, scene.server ?? withoutAcls) : server;
   test.after(() => client.stop());
   const streams = new StreamReplay(rpc, scene.skips ?? (() => false));
   test.after(() => streams.close());
-  const { events } = recording<{ events: Event[] }>(`subscribe/${name}`);
+  const { events } = recording<{ events: Event[] }>(`${version}/subscribe/${name}`);
   for (const [at, event] of events.entries()) {
     await streams.take(event);
     const step = event.begin ?? event.note;
@@ -195,16 +203,32 @@ async function replay(test: Cleanup, name: string, scene: Scene = {}): Promise<v
   await streams.compare();
 }
 
-describe("the recorded gRPC calls of Consul 1.21", () => {
-  it("gRPC Subscribe streams every kind of service change as recorded from Consul 1.21", (test) => replay(test, "01-changes"));
+describe("the recorded gRPC calls of Consul", () => {
+  for (const version of recordedVersions) {
+    it(`gRPC Subscribe streams every kind of service change as recorded from Consul ${version}`, (test) =>
+      replay(test, version, "01-changes"));
+
+    it(`gRPC Subscribe streams proxies, native instances and terminating gateways as recorded from Consul ${version}`, (test) =>
+      replay(test, version, "04-mesh-topic", { hasClient: true }));
+
+    it(`gRPC Subscribe filters events by a token's changing permissions as recorded from Consul ${version}`, (test) =>
+      replay(test, version, "05-acl", { server: {} }));
+
+    it(`the gRPC server responds to the calls for a sidecar as recorded from Consul ${version}`, (test) =>
+      replay(test, version, "08-sidecar", {
+        server: {},
+        hasClient: true,
+        steps: async (name) => httpRecording(`${version}/http/sidecar`).filter((step) => step.name === name),
+      }));
+  }
 
   it("gRPC Subscribe serves several streams on one connection as recorded from Consul 1.21", (test) =>
     // Consul lets a subscription for an unknown datacenter hang. Ours ends with an error.
-    replay(test, "02-several-streams", { skips: ({ headers }) => headers["SubscribeRequest"].Datacenter === "nowhere" }));
+    replay(test, "1.21", "02-several-streams", { skips: ({ headers }) => headers["SubscribeRequest"].Datacenter === "nowhere" }));
 
   it("gRPC Subscribe restarts after a lost connection and a snapshot restore as recorded from Consul 1.21", (test) => {
     let saved: Uint8Array | undefined;
-    return replay(test, "03-resume", {
+    return replay(test, "1.21", "03-resume", {
       async steps(name, server) {
         if (name === "after: registration") saved = new Uint8Array(await (await server.fetch("/v1/snapshot")).arrayBuffer());
         return name.startsWith("the server restores") ? [put("/v1/snapshot", saved)] : undefined;
@@ -212,14 +236,8 @@ describe("the recorded gRPC calls of Consul 1.21", () => {
     });
   });
 
-  it("gRPC Subscribe streams proxies, native instances and terminating gateways as recorded from Consul 1.21", (test) =>
-    replay(test, "04-mesh-topic", { hasClient: true }));
-
-  it("gRPC Subscribe filters events by a token's changing permissions as recorded from Consul 1.21", (test) =>
-    replay(test, "05-acl", { server: {} }));
-
   it("unary gRPC calls return empty peering results and transfer leadership as recorded from Consul 1.21", (test) =>
-    replay(test, "06-unary-calls", {
+    replay(test, "1.21", "06-unary-calls", {
       server: { ...withoutAcls, autopilot: { server_stabilization_time: "1ms" } },
       async steps(name, server) {
         if (name !== "a second server has become a voter") return undefined;
@@ -232,17 +250,10 @@ describe("the recorded gRPC calls of Consul 1.21", () => {
     }));
 
   it("the gRPC server handles Consul 1.21's recorded pings and cancellation of an idle stream", (test) =>
-    replay(test, "07-idle"));
-
-  it("the gRPC server responds to the calls for a sidecar as recorded from Consul 1.21", (test) =>
-    replay(test, "08-sidecar", {
-      server: {},
-      hasClient: true,
-      steps: async (name) => httpRecording("http/sidecar").filter((step) => step.name === name),
-    }));
+    replay(test, "1.21", "07-idle"));
 
   it("gRPC Subscribe serves the local and a remote datacenter as recorded from Consul 1.21", (test) =>
-    replay(test, "09-between-datacenters", {
+    replay(test, "1.21", "09-between-datacenters", {
       server: { ...withoutAcls, node_name: "p" },
       async steps(name, server) {
         if (name !== "the secondary starts") return [];
@@ -268,7 +279,7 @@ describe("the recorded gRPC calls of Consul 1.21", () => {
         Check,
       });
     };
-    return replay(test, "10-large", {
+    return replay(test, "1.21", "10-large", {
       async steps(name) {
         if (name.startsWith("the node n1")) return numbers.map(instance);
         return name.startsWith("the node gets") ? [put("/v1/catalog/register", { Node: "n1", Address: "10.0.0.2" })] : [];
@@ -277,7 +288,7 @@ describe("the recorded gRPC calls of Consul 1.21", () => {
   });
 
   it("gRPC Subscribe works over TLS on the server port, and verify_incoming requires a client certificate", async (test) => {
-    const [{ first_byte, server_name, first_byte_inside }] = recording<Decoded>("subscribe/11-tls")["connections"];
+    const [{ first_byte, server_name, first_byte_inside }] = recording<Decoded>("1.21/subscribe/11-tls")["connections"];
     assert.equal(first_byte_inside, 8);
     const folder = mkdtempSync(join(tmpdir(), "grpc-tls-"));
     test.after(() => rmSync(folder, { recursive: true }));

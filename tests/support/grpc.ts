@@ -15,7 +15,7 @@ import { waitLimit } from "./wait-limit.ts";
 // biome-ignore lint/suspicious/noExplicitAny: messages are compared with JSON
 export type Decoded = Record<string, any>;
 
-const fields = recording<Record<string, Record<string, string>>>("subscribe/fields");
+const fields = recording<Record<string, Record<string, string>>>("2.1/subscribe/fields");
 const runtime = createRuntime({ logSink: () => {} });
 
 export const subscribePath = "/subscribe.StateChangeSubscription/Subscribe";

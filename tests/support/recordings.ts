@@ -1,8 +1,8 @@
 /**
- * Replays the recordings of Consul 1.21 in tests/vectors/consul-1.21 against our agents.
+ * Replays the recordings of Consul 2.1 and 1.21 in tests/vectors against our agents.
  *
  *   const replay = new Replay({ "health: body.0.Node.Meta": "the reason why ours differs" });
- *   await replay.http(client.fetch, httpRecording("http/calls"));
+ *   await replay.http(client.fetch, httpRecording("2.1/http/calls"));
  *   replay.finish();
  *
  * A difference is named "STEP: PATH". STEP is the `name` of an exchange (or else "GET /v1/…"), or
@@ -10,9 +10,10 @@
  * `body.FIELD.0.FIELD`. A listed name covers all below it, and `*` stands for any text.
  */
 import { Buffer, isUtf8 } from "node:buffer";
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
 import { decodeAll, type Encodable, encode, isMap, Malformed, type Value } from "../../core/formats/codec/msgpack.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { firstByte } from "../../core/protocols/rpc/first-byte.ts";
@@ -40,14 +41,20 @@ export interface RecordedCall {
   readonly reply?: { readonly hex: string };
 }
 
-/** `name` is a path below the folder of the recordings. */
+/** The first one is the control. */
+export const recordedVersions = ["2.1", "1.21"] as const;
+export type RecordedVersion = (typeof recordedVersions)[number];
+
+/** `name` begins with the version of Consul, as in "2.1/commands/flags.tsv". */
 export function recordingPath(name: string): string {
-  return join(root, "tests/vectors/consul-1.21", name);
+  return join(root, `tests/vectors/consul-${name}`);
 }
 
-/** `name` is without ".json", such as "rpc/serf-tags". */
+/** `name` is without ".json" or ".json.gz", such as "2.1/rpc/serf-tags". */
 export function recording<Content>(name: string): Content {
-  return JSON.parse(readFileSync(recordingPath(`${name}.json`), "utf8"));
+  const path = recordingPath(`${name}.json`);
+  const bytes = existsSync(path) ? readFileSync(path) : gunzipSync(readFileSync(`${path}.gz`));
+  return JSON.parse(bytes.toString());
 }
 
 /** Leaves out the steps that are not HTTP, such as a DNS question. */
@@ -58,6 +65,14 @@ export function httpRecording(name: string): readonly Exchange[] {
 /** Leaves out what is no call of a method, such as the request for a snapshot. */
 export function rpcRecording(name: string): readonly RecordedCall[] {
   return recording<{ calls: RecordedCall[] }>(name).calls.filter(({ method }) => /^\w+\.\w+$/.test(method));
+}
+
+/** The ID of the CA's cluster, which the certificate requests among these calls name. */
+export function clusterIdIn(calls: readonly RecordedCall[]): string {
+  const roots = calls.find(({ method, reply }) => method === "ConnectCA.Roots" && reply !== undefined);
+  const id = /[0-9a-f-]{36}(?=\.consul)/.exec(Buffer.from(roots?.reply?.hex ?? "", "hex").toString("latin1"))?.[0];
+  assert.ok(id, "the calls do not ask for the roots");
+  return id;
 }
 
 const recordedAcl = { enabled: true, default_policy: "deny", tokens: { initial_management: "root", agent: "root" } };

@@ -7,9 +7,10 @@ import type { ServerContext } from "../../../core/interfaces/plugin/rpc.ts";
 export function createCaExpiryEmitter(
   { clock, metrics, certificates }: Pick<Runtime, "clock" | "metrics" | "certificates">,
   { catalog, raft }: Pick<ServerContext, "catalog" | "raft">,
+  datacenter: string,
 ): () => void {
-  const rootGauge = metrics.gauge("mesh.active-root-ca.expiry");
-  const signingGauge = metrics.gauge("mesh.active-signing-ca.expiry");
+  const rootGauge = metrics.gauge("mesh.active-root-ca.expiry", { datacenter });
+  const signingGauge = metrics.gauge("mesh.active-signing-ca.expiry", { datacenter });
   let intermediate: { readonly cert: string; notAfter?: number } | undefined;
 
   /** Undefined until the certificate has been parsed. */

@@ -1,4 +1,4 @@
-/** Compares our commands and flags with those in the help of Consul 1.21. */
+/** Compares our commands and flags with those in the help of Consul 2.1. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { entries } from "../../../plugins/cli/command-table.ts";
@@ -7,7 +7,7 @@ import { root } from "../../support/system.ts";
 import { typeHere } from "../../support/type-here.ts";
 
 const read = (path: string): string => readFileSync(join(root, path), "utf8");
-const rows = read("tests/vectors/consul-1.21/commands/flags.tsv").trim().split("\n").slice(1);
+const rows = read("tests/vectors/consul-2.1/commands/flags.tsv").trim().split("\n").slice(1);
 const leftOut = /## Left out\n.*?\n## /s.exec(read("docs/reference/differences.md"))?.[0] ?? "";
 
 async function assertLeftOut(line: string): Promise<void> {
@@ -15,12 +15,13 @@ async function assertLeftOut(line: string): Promise<void> {
   const name = /^(consul [^:]+): Proconsul does not .* instead\.$/m.exec(stderr)?.[1];
   assert.ok(name, `consul ${line} does not say that it is left out: ${stderr}`);
   assert.deepEqual([code, stdout], [1, ""]);
-  assert.ok(leftOut.includes(`\`${name}\``), `differences.md does not list ${name}`);
+  const listed = name.replace(/-aws-.*/, "-aws-*");
+  assert.ok(leftOut.includes(`\`${listed}\``), `differences.md does not list ${name}`);
 }
 
-describe("coverage of Consul 1.21's commands", () => {
-  it("every command and flag of Consul 1.21 exists, or says that it is left out and is documented so", async () => {
-    assert.equal(rows.length, 110);
+describe("coverage of Consul 2.1's commands", () => {
+  it("every command and flag of Consul 2.1 exists, or says that it is left out and is documented so", async () => {
+    assert.equal(rows.length, 115);
     for (const [path = "", list = ""] of rows.map((row) => row.split("\t"))) {
       const does = entries.get(path)?.does;
       const ours = typeof does === "function" ? (await does()).flags : undefined;
@@ -32,11 +33,4 @@ describe("coverage of Consul 1.21's commands", () => {
       }
     }
   });
-
-  it("the commands and flags that Consul 2.1 adds for left-out features say so, and are documented", async () => {
-    for (const line of ["operator feature list", "operator utilization", "services imported-services", "logout -open-browser"])
-      await assertLeftOut(line);
-  });
-
-  it("the flags of `consul login` for AWS say that they are left out", () => assertLeftOut("login -aws-auto-bearer-token"));
 });

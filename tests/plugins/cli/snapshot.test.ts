@@ -7,7 +7,7 @@ import { assert, describe, it } from "../../support/harness.ts";
 import { root } from "../../support/system.ts";
 import { typeHere } from "../../support/type-here.ts";
 
-const vector = (name: string) => readFileSync(join(root, "tests/vectors/consul-1.21", name));
+const vector = (name: string, version = "1.21") => readFileSync(join(root, `tests/vectors/consul-${version}`, name));
 const rich = new Uint8Array(vector("snapshots/1.21-rich.snap"));
 const snapshot = (line: string, file = rich) => typeHere(["snapshot", ...line.split(" "), "file"], { files: { file } });
 
@@ -16,9 +16,11 @@ describe("snapshot files", () => {
     ["-kvdetails", "inspect.txt"],
     ["-kvdetails -kvdepth=1 -kvfilter=shop/e -format=json", "inspect-json.txt"],
   ])
-    it(`\`consul snapshot inspect ${flags}\` prints what Consul 1.21 prints`, async () => {
-      assert.equal((await snapshot(`inspect ${flags}`)).stdout, String(vector(`commands/${recording}`)));
-    });
+    for (const version of ["2.1", "1.21"])
+      it(`\`consul snapshot inspect ${flags}\` prints what Consul ${version} prints`, async () => {
+        const file = new Uint8Array(vector(`snapshots/${version}-rich.snap`, version));
+        assert.equal((await snapshot(`inspect ${flags}`, file)).stdout, String(vector(`commands/${recording}`, version)));
+      });
 
   it("`consul snapshot decode` prints every record, with its keys, values, times and entries", async () => {
     const { stdout, code } = await snapshot("decode");

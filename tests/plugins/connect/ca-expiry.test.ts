@@ -12,6 +12,7 @@ it("only the leader reports the seconds until the mesh's root and signing certif
   const emit = createCaExpiryEmitter(
     { clock, metrics, certificates } as never,
     { catalog: { ca }, raft: { isLeader: () => isLeader } } as never,
+    "dc1",
   );
   const reported = async () => {
     emit();
