@@ -16,7 +16,7 @@ import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { messageOf } from "../../../core/base/errors/errors.ts";
-import { findEtcd, findPeer } from "../../support/peer.ts";
+import { findEtcd, findNewestConsul } from "../../support/peer.ts";
 import { findProgram, root } from "../../support/system.ts";
 import { type Size, sizes } from "./features/data.ts";
 import type { RowResult } from "./features/harness.ts";
@@ -243,7 +243,7 @@ function buildSubject(name: string): Subject {
 }
 
 function consulSubject(path: string | undefined): Subject & { readonly isCurrent: boolean } {
-  const peer = path === undefined ? findPeer("consul") : { path };
+  const peer = path === undefined ? findNewestConsul() : { path };
   if ("missing" in peer) refuse(peer.missing);
   const command = resolve(peer.path);
   const { stdout, error } = spawnSync(command, ["version"], { encoding: "utf8" });
@@ -258,7 +258,7 @@ function consulSubject(path: string | undefined): Subject & { readonly isCurrent
 
 /** The rows of `features` use settings and endpoints that old releases of Consul lack. */
 function withoutFeatures(named: readonly FamilyName[]): readonly FamilyName[] {
-  const reason = "the family features needs Consul 1.21 or later. Name its executable with --consul";
+  const reason = "the family features needs Consul 2.1 or 1.21. Name its executable with --consul";
   if (only?.includes("features")) refuse(reason);
   if (only === undefined) console.error(`SKIPPED: ${reason}`);
   return named.filter((family) => family !== "features");

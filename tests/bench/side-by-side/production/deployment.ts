@@ -70,25 +70,36 @@ export async function deploy(
   return { site, servers, clients, agents, targets, hiddenNodes: new Set(hiddenNodes), tokens, deployer, firstTerm };
 }
 
-/** Registers the catalog, in transactions of two nodes. */
+/**
+ * Registers the catalog, in transactions of up to 64 operations. The checks come last, because
+ * Consul 2.1 refuses a check whose service is created in the same transaction.
+ */
 export async function* fill({ servers }: Deployment, catalog: Catalog): AsyncGenerator<Figure> {
-  const { nodes } = catalog;
   const [leader, , follower] = servers;
   const meter = new Meter(servers);
-  await inParallel({ width: 8, count: Math.ceil(nodes.length / 2) }, (pair) =>
-    must(
-      leader,
-      "PUT",
-      "/v1/txn",
-      [2 * pair, 2 * pair + 1].filter((at) => at < nodes.length).flatMap((at) => operationsOfNode(catalog, at)),
-    ),
-  );
+  await writeInBatches(leader, catalog, 5, (operation) => !("Check" in operation));
+  await writeInBatches(leader, catalog, 3, (operation) => "Check" in operation);
   const { wall, cpu } = meter.stop();
   yield figure("loading the catalog", "s", wall / 1000);
   yield figure("loading the catalog: CPU of the servers", "s", cpu(...servers) / 1000);
   await pause(5000);
   yield figure("after loading: memory of the leader", "MiB", memoryOf(leader.pid) / 1024);
   yield figure("after loading: memory of a follower", "MiB", memoryOf(follower.pid) / 1024);
+}
+
+function writeInBatches(
+  server: RunningAgent,
+  catalog: Catalog,
+  nodesPerBatch: number,
+  isWanted: (operation: object) => boolean,
+): Promise<void> {
+  return inParallel({ width: 8, count: Math.ceil(catalog.nodes.length / nodesPerBatch) }, (batch) => {
+    const first = batch * nodesPerBatch;
+    const operations = catalog.nodes
+      .slice(first, first + nodesPerBatch)
+      .flatMap((_, at) => operationsOfNode(catalog, first + at));
+    return must(server, "PUT", "/v1/txn", operations.filter(isWanted));
+  });
 }
 
 /** The operations of a transaction that register a node with its instances and their checks. */
