@@ -2,12 +2,12 @@
 import { join } from "node:path";
 import { managementSecret } from "../support/acl.ts";
 import { assert, describe, it } from "../support/harness.ts";
-import { findPeer } from "../support/peer.ts";
+import { findNewestConsul } from "../support/peer.ts";
 import { consulPath, temporaryFolder } from "../support/program.ts";
 import { waitFor } from "../support/wait-limit.ts";
 import { startFederated, waitForStatus } from "./federated.ts";
 
-const peer = findPeer("consul");
+const peer = findNewestConsul();
 const real = "path" in peer ? peer.path : "";
 
 async function replicates(makes: { readonly primary: string; readonly secondary: string }): Promise<void> {

@@ -2,11 +2,11 @@
 import { certificates } from "../../adapters/ports/portable/crypto/certificates.ts";
 import { autoEncryptConfigs } from "../support/auto-encrypt.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { findNewestConsul } from "../support/peer.ts";
 import { ownPortRange } from "../support/port-range.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
-import { findPeer } from "./peers.ts";
 
-const peer = findPeer("consul");
+const peer = findNewestConsul();
 const realPath = "path" in peer ? peer.path : "";
 
 describe("auto_encrypt", { skip: "missing" in peer && peer.missing }, () => {

@@ -2,10 +2,10 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, describe, it } from "../support/harness.ts";
+import { findNewestConsul } from "../support/peer.ts";
 import { consulPath, missingProgram, run, temporaryFolder } from "../support/program.ts";
-import { findPeer } from "./peers.ts";
 
-const peer = findPeer("consul");
+const peer = findNewestConsul();
 const realPath = "path" in peer ? peer.path : "";
 const skip = "missing" in peer ? peer.missing : missingProgram("openssl", "openssl");
 

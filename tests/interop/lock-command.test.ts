@@ -2,11 +2,11 @@
 import { after, before, describe, it } from "node:test";
 import { assert } from "../support/harness.ts";
 import { destroySession, startLock, stubborn, successorOf } from "../support/lock-command.ts";
+import { findNewestConsul } from "../support/peer.ts";
 import { consulPath, RunningAgent } from "../support/program.ts";
 import { until } from "../support/until.ts";
-import { findPeer } from "./peers.ts";
 
-const found = findPeer("consul");
+const found = findNewestConsul();
 const real = "path" in found ? found.path : "";
 
 describe("`consul lock` competing with Consul's CLI", { skip: "missing" in found && found.missing, concurrency: 3 }, () => {

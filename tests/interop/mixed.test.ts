@@ -5,13 +5,14 @@
 import { join } from "node:path";
 import { after, before } from "node:test";
 import { assert, describe, it } from "../support/harness.ts";
+import { findNewestConsul, versionOf } from "../support/peer.ts";
 import { consulPath, needsDig, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { until } from "../support/until.ts";
 import { waitFor } from "../support/wait-limit.ts";
-import { findPeer } from "./peers.ts";
 
-const found = findPeer("consul");
+const found = findNewestConsul();
 const consul = "path" in found ? found.path : "";
+const version = versionOf(found);
 const skip = "missing" in found ? found.missing : false;
 if (skip !== false) console.log(`SKIPPED: ${skip}`);
 
@@ -49,10 +50,10 @@ describe("a real Consul client agent under our server", { skip }, () => {
 
   it("a Proconsul server and a Consul client list each other as alive members", async () => {
     for (const agent of [ours, real]) {
-      const both = /\nours +127\.0\.0\.1:\d+ +alive +server +2\.1\.1 .*\nreal +127\.0\.0\.1:\d+ +alive +client +1\.8\.7 /;
+      const both = /\nours +127\.0\.0\.1:\d+ +alive +server +2\.1\.1 .*\nreal +127\.0\.0\.1:\d+ +alive +client +(\d+\.\d+)\./;
       await waitFor(
         () => agent.consul(["members"]),
-        ({ stdout }) => both.test(stdout),
+        ({ stdout }) => both.exec(stdout)?.[1] === version,
       );
     }
   });

@@ -2,11 +2,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, it } from "../support/harness.ts";
-import { findPeer } from "../support/peer.ts";
+import { findNewestConsul } from "../support/peer.ts";
 import { consulPath, RunningAgent, temporaryFolder } from "../support/program.ts";
 import { waitFor, withWaitLimit } from "../support/wait-limit.ts";
 
-const found = findPeer("consul");
+const found = findNewestConsul();
 const skip = "missing" in found ? found.missing : false;
 if (skip !== false) console.log(`SKIPPED: ${skip}`);
 

@@ -3,11 +3,12 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { testAuthority } from "../support/certificates.ts";
 import { assert, describe, it } from "../support/harness.ts";
+import { findNewestConsul } from "../support/peer.ts";
 import { consulPath, RunningAgent, run, temporaryFolder } from "../support/program.ts";
 import { tlsFiles, verifyAll } from "../support/tls-files.ts";
-import { findPeer, freePort } from "./peers.ts";
+import { freePort } from "./peers.ts";
 
-const found = findPeer("consul");
+const found = findNewestConsul();
 const real = "path" in found ? found.path : "";
 const skip = "missing" in found ? found.missing : false;
 if (skip !== false) console.log(`SKIPPED: ${skip}`);

@@ -162,10 +162,12 @@ export class RunningAgent {
     const ports = address === undefined ? (options.ports ?? { http, dns, server, serfLan, serfWan }) : consulPorts;
     const flags = address === undefined ? portFlags(ports) : [`-bind=${address}`, `-client=${address}`];
     // Since Consul 1.14, every server also listens on this port, by default 8503.
-    if (process.env["TEST_GRPC_TLS_PORT"]) flags.push(`-hcl=ports { grpc_tls = ${(await freePorts(1))[0]} }`);
+    const isRecentConsul = options.command !== undefined && options.command === process.env["RECENT_CONSUL"];
+    if (isRecentConsul || process.env["TEST_GRPC_TLS_PORT"]) flags.push(`-hcl=ports { grpc_tls = ${(await freePorts(1))[0]} }`);
     const child = spawn(...consulCommand(["agent", ...(options.args ?? ["-dev"]), ...flags], options.command), {
       cwd: options.cwd ?? tmpdir(),
-      env: { ...process.env, ...options.env },
+      // A real Consul would otherwise ask HashiCorp for updates.
+      env: { ...process.env, CHECKPOINT_DISABLE: "1", ...options.env },
       stdio: ["ignore", "pipe", "pipe"],
     });
     const agent = new RunningAgent(child, ports, address);
