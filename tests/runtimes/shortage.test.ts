@@ -56,7 +56,8 @@ describe("file descriptor exhaustion", () => {
       const [, response, , result, command] = await outcomes;
       assert.equal(text(response.body), "served");
       assert.deepEqual(command.kind === "exited" ? text(command.output) : command, "ran\n");
-      assert.equal(result && text(result), "asked");
+      // Deno's runtime has no `exchange`, because Deno cannot connect a UDP socket.
+      assert.equal(result && text(result), "Deno" in globalThis ? undefined : "asked");
       assert.deepEqual([...waited].sort(), ["http", "process", "tcp"]);
       await Promise.all([server.close(0), echo.close()]);
     },
