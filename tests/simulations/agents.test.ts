@@ -19,7 +19,7 @@ const seeds = Number(process.env["AGENT_SEEDS"] ?? 8);
 /**
  * The number of seeds with bootstrap attempts. Each takes about 30 ms. In seed 7, a server once
  * answered before it had read its data. In seed 33, the others once believed forever that a server
- * was leaving.
+ * was leaving. In seed 30, a server with a stalled disk misses that an attempt is void.
  */
 const bootstrapSeeds = Number(process.env["BOOTSTRAP_SEEDS"] ?? 60);
 

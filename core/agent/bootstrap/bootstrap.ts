@@ -254,6 +254,7 @@ export class Bootstrap {
     // A refusal would end the others' attempts for good, but an operator may yet reset this server.
     const { lostLogReason } = this.#options.raft;
     if (lostLogReason !== undefined) throw new AgentError("storage-failed", { message: lostLogReason });
+    this.#settleIfAbandoned(attempt);
     return this.#handleMessage(message);
   }
 
@@ -265,6 +266,17 @@ export class Bootstrap {
   stop(): void {
     this.#state = "stopped";
     this.#timer?.cancel();
+  }
+
+  /**
+   * If the initiator of our attempt has begun a later one, we have missed that ours is void. Our
+   * timeout may be minutes away after a stalled disk, and we refuse every attempt until then.
+   */
+  #settleIfAbandoned(heard: Attempt): void {
+    const own = this.#record.enrollment?.attempt;
+    if (own?.by !== heard.by || own.number >= heard.number) return;
+    this.#settleAt = this.#options.clock.monotonic();
+    this.poll();
   }
 
   #decide(): BootstrapDecision {
