@@ -178,7 +178,12 @@ export class StateMachine implements SnapshottableFsm {
 
   capture(): AsyncIterable<Bytes> {
     const estimate = this.catalog.estimatedSnapshotBytes;
-    return givingWay(this.#clock, this.catalog.snapshot(), (bytes) => this.#setEstimateError(bytes - estimate));
+    return givingWay(this.#clock, this.catalog.snapshot(), (bytes) => {
+      this.#setEstimateError(bytes - estimate);
+      // The snapshot has kept the keys that were deleted meanwhile. A full server refuses writes,
+      // so no command may follow that would free them.
+      this.#sweep();
+    });
   }
 
   async restore(content: AsyncIterable<Bytes>): Promise<void> {

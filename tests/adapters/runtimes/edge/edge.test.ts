@@ -2,6 +2,7 @@
 import { Consul, type ConsulOptions, type ConsulVariables, forward } from "../../../../adapters/runtimes/edge/edge.ts";
 import { uiPlugin } from "../../../../plugins/ui/plugin.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
+import { waitFor } from "../../../support/wait-limit.ts";
 import { FakeStorage } from "./fake-storage.ts";
 
 const token = "a-token-of-enough-length";
@@ -17,6 +18,9 @@ function objectWith(variables: ConsulVariables = {}, options: ConsulOptions = {}
   };
   return { object, storage, send };
 }
+
+/** A snapshot that is under way keeps deleted values in memory until it ends. */
+const untilAccepted = (write: () => Promise<{ status: number; text: string }>) => waitFor(write, ({ status }) => status !== 507);
 
 describe("the Durable Object", () => {
   it("forward passes a request on, unless URL normalization would change its path", async () => {
@@ -40,6 +44,7 @@ describe("the Durable Object", () => {
     const burst = await Promise.all(Array.from({ length: 100 }, (_, at) => send(`/v1/kv/burst/${at}`, write)));
     assert.ok(burst.some(({ status }) => status === 507));
     await send("/v1/kv/burst/?recurse", { method: "DELETE" });
+    await untilAccepted(() => send("/v1/kv/0", write));
 
     let count = 0;
     while (count < 100 && (await send(`/v1/kv/${count}`, write)).status === 200) count++;
@@ -49,7 +54,7 @@ describe("the Durable Object", () => {
     const refused = await restarted.send("/v1/kv/small", { method: "PUT", body: "x" });
     assert.match(`${refused.status} ${refused.text}`, /^507 .*remove unused keys/);
     assert.equal((await restarted.send("/v1/kv/1?recurse", { method: "DELETE" })).text, "true");
-    assert.equal((await restarted.send("/v1/kv/small", { method: "PUT", body: "x" })).text, "true");
+    assert.equal((await untilAccepted(() => restarted.send("/v1/kv/small", { method: "PUT", body: "x" }))).text, "true");
   });
 
   it("the Durable Object answers 500 to everybody while its token is missing or weak", async () => {
