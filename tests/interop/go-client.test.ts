@@ -39,12 +39,21 @@ function runAlone(tests: string, name: string, agent: string): Promise<Finished>
   });
 }
 
+const routeIsUnknown = (output: string): void => assert.match(output, /Unexpected response code: 404 \(\)/);
+
 /** The tests that fail with our agent, and how (tests/interop/README.md). */
 const knownFailures: Readonly<Record<string, (output: string) => void>> = {
   TestAPI_ClientTLSOptions(output) {
     assert.deepEqual(output.match(/(?<=--- FAIL: \w+\/)\S+/g), ["client_without_cert,_validation"], output);
     assert.match(output, /remote error: tls: certificate required/);
   },
+  // Consul 1.11 removed the legacy ACL API.
+  TestAPI_ACLCreateDestroy: routeIsUnknown,
+  TestAPI_ACLCloneDestroy: routeIsUnknown,
+  TestAPI_ACLInfo: routeIsUnknown,
+  TestAPI_ACLList: routeIsUnknown,
+  TestAPI_RulesTranslate_FromToken: routeIsUnknown,
+  TestAPI_RulesTranslate_Raw: routeIsUnknown,
   // Consul 1.21 has a second built-in policy.
   TestAPI_ACLPolicy_List: (output) => assert.match(output, /should have 4 item\(s\), but has 5/),
   // Connect is on by default since Consul 1.14.
