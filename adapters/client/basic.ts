@@ -21,7 +21,7 @@ export type * from "./types.ts";
 
 /** Few pages take a lock, so only those load the protocol. */
 const acquireLock: AcquireLock = async (agent, options) => {
-  const protocol = await import("../../core/protocols/lock/lock.ts");
+  const protocol = await import("../../core/client/lock/lock.ts");
   return protocol.acquireLock(agent, options);
 };
 

@@ -1,6 +1,7 @@
-/** Sends the requests of the lock protocol (core/protocols/lock) through the client's transport. */
+/** Sends the requests of the lock protocol (core/client/lock) through the client's transport. */
+
+import type { LockAgent, LockEntry, LockRequest, LockResponse, RequestLimits } from "../../core/client/lock/agent.ts";
 import { parseWithExactFlags } from "../../core/formats/http-api/kv-flags.ts";
-import type { LockAgent, LockEntry, LockRequest, LockResponse, RequestLimits } from "../../core/protocols/lock/agent.ts";
 import { runDetached } from "./context.ts";
 import { entryOf, type RawKvPair } from "./entry.ts";
 import { ConsulError, isTemporary } from "./errors.ts";

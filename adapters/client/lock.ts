@@ -12,7 +12,7 @@ import {
   type Rules,
 } from "../../core/base/argument-rules.ts";
 import { messageOf } from "../../core/base/errors/message.ts";
-import type { AcquireOptions, acquireLock, HeldLock } from "../../core/protocols/lock/lock.ts";
+import type { AcquireOptions, acquireLock, HeldLock } from "../../core/client/lock/lock.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 import { withDefaults } from "./defaults.ts";
 import type { Value } from "./entry.ts";

@@ -8,7 +8,7 @@ const inBuiltInFeature = `^plugins/(${builtInFeatures.join("|")})/`;
 const inStableOnly = `^plugins/(${stableOnly.join("|")})/`;
 const pluginEntries = "^core/interfaces/plugin/mod[.]ts$|^(core/agent|plugins/http|plugins/shared)/extension[.]ts$";
 /** The lower layers of the core, which adapters and plugins may use. */
-const lowerCore = "^core/(base/|ports/|scheduling/|formats/|protocols/(dns|lock)/|version[.]ts)";
+const lowerCore = "^core/(base/|ports/|scheduling/|formats/|client/|protocols/dns/|version[.]ts)";
 const libraries = "^(?!core/|plugins/|adapters/)";
 /** The files of auto-join that call providers, and the rendezvous server. */
 const notOfProviders = "(?:(?:plugin|source|validate|options|built-in)[.]ts|rendezvous/(?!client[.]ts))";

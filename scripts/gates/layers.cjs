@@ -35,9 +35,10 @@ const layers = {
     ["core/formats/go", "core/formats/codec", "core/formats/http-api"],
     ["core/formats/schema", "core/formats/hcl", "core/formats/kv-config"],
   ],
+  client: [["core/client/lock"]],
   protocols: [
     ["core/protocols"],
-    ["core/protocols/raft", "core/protocols/swim", "core/protocols/rpc", "core/protocols/dns", "core/protocols/lock"],
+    ["core/protocols/raft", "core/protocols/swim", "core/protocols/rpc", "core/protocols/dns"],
     ["core/protocols/serf", "core/protocols/peers"],
   ],
   state: [

@@ -46,7 +46,7 @@ export const areas = {
       "core/state/catalog/model/check-ids.ts",
       "core/interfaces/endpoints/session.ts",
       "plugins/http/routes/session.ts",
-      "core/protocols/lock",
+      "core/client/lock",
       "plugins/cli/lock",
     ],
     tests: [
@@ -56,7 +56,7 @@ export const areas = {
       ...["cases", "restoring", "large-effects", "deleted-trees", "sessions"].map((name) => `core/state/catalog/${name}`),
       ...["endpoints", "vectors", "session"].map((name) => `core/interfaces/endpoints/${name}`),
       ...["http/recorded", "http/session", "cli/lock"].map((name) => `plugins/${name}`),
-      "core/protocols/lock",
+      "core/client/lock",
     ],
   },
   acl: {

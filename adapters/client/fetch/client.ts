@@ -10,7 +10,7 @@ import {
   rule,
   timeLimit,
 } from "../../../core/base/argument-rules.ts";
-import { acquireLock } from "../../../core/protocols/lock/lock.ts";
+import { acquireLock } from "../../../core/client/lock/lock.ts";
 import { type ClientParts, createClientParts, type LifecycleHooks } from "../create.ts";
 import { withDefaults } from "../defaults.ts";
 import { ConsulError } from "../errors.ts";

@@ -4,11 +4,11 @@
  */
 
 import { messageOf } from "../../../core/base/errors/errors.ts";
+import { retry } from "../../../core/client/lock/agent.ts";
+import { sessionTtlDefault } from "../../../core/client/lock/lease.ts";
+import { acquireLock } from "../../../core/client/lock/lock.ts";
 import { isUncleanPath } from "../../../core/formats/go/url.ts";
 import { keyBelow, lockKeyName } from "../../../core/formats/http-api/lock-keys.ts";
-import { retry } from "../../../core/protocols/lock/agent.ts";
-import { sessionTtlDefault } from "../../../core/protocols/lock/lease.ts";
-import { acquireLock } from "../../../core/protocols/lock/lock.ts";
 import { CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
 import { withTimeout } from "../../../core/scheduling/time/with-timeout.ts";
 import { openApi } from "../api/api.ts";

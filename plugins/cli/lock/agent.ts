@@ -1,12 +1,10 @@
-/** Sends the requests of the lock protocol (core/protocols/lock) through `Api`. */
+/** Sends the requests of the lock protocol (core/client/lock) through `Api`. */
 
 import { text, utf8 } from "../../../core/base/bytes.ts";
 import { unlessCancelled } from "../../../core/base/errors/cancellation.ts";
 import { hasErrorCode, messageOf } from "../../../core/base/errors/errors.ts";
 import type { Cancel } from "../../../core/base/types/cancel.ts";
 import type { ExactJson } from "../../../core/base/types/json.ts";
-import { stringifyWithExactFlags } from "../../../core/formats/http-api/kv-flags.ts";
-import type { Clock } from "../../../core/ports/clock.ts";
 import type {
   LockAgent,
   LockEntry,
@@ -15,8 +13,10 @@ import type {
   Operation,
   Outcome,
   TransactionRequest,
-} from "../../../core/protocols/lock/agent.ts";
-import { sessionTtlDefault } from "../../../core/protocols/lock/lease.ts";
+} from "../../../core/client/lock/agent.ts";
+import { sessionTtlDefault } from "../../../core/client/lock/lease.ts";
+import { stringifyWithExactFlags } from "../../../core/formats/http-api/kv-flags.ts";
+import type { Clock } from "../../../core/ports/clock.ts";
 import { abortWith, CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
 import { withTimeout } from "../../../core/scheduling/time/with-timeout.ts";
 import { type Api, ApiError, parseJsonBody, unexpectedResponseError } from "../api/api.ts";

@@ -6,9 +6,9 @@
 import { messageOf } from "../../../core/base/errors/errors.ts";
 import type { Cancel } from "../../../core/base/types/cancel.ts";
 import type { Millis } from "../../../core/base/types/ids.ts";
+import type { HeldLock } from "../../../core/client/lock/lock.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { ProcessExit, ProcessGroupCommand, ProcessRunner, RunningProcessGroup } from "../../../core/ports/process-runner.ts";
-import type { HeldLock } from "../../../core/protocols/lock/lock.ts";
 import { abortWith, CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
 
 /** The time between SIGTERM and SIGKILL, unless the lock is not exclusive for that long. */

@@ -5,7 +5,7 @@ import { processTag } from "../../../../adapters/client/definition.ts";
 import { platform as systemPlatform } from "../../../../adapters/client/mesh/platform.ts";
 import type { Platform } from "../../../../adapters/client/platform.ts";
 import { singleton } from "../../../../adapters/client/singleton.ts";
-import { acquireLock } from "../../../../core/protocols/lock/lock.ts";
+import { acquireLock } from "../../../../core/client/lock/lock.ts";
 import { assert } from "../../../support/harness.ts";
 import { FakeAgent, silence, status } from "../fake-agent.ts";
 import { durationOf, itInVirtualTime, now, pendingTimers, sleep } from "./virtual-time.ts";
