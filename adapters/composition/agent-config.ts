@@ -2,10 +2,10 @@
  * How the program reads an agent's configuration, for both `consul agent` and `consul validate`.
  */
 
+import type { AgentConfig } from "../../core/config/config.ts";
+import { type ConfigSources, loadConfig } from "../../core/config/load.ts";
 import type { AnyPlugin } from "../../core/interfaces/plugin/host.ts";
 import type { Host, Runtime } from "../../core/ports/mod.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
-import { type ConfigSources, loadConfig } from "../../core/state/config/load.ts";
 import { withPluginDefaults } from "./config-defaults.ts";
 import { type Feature, requireConfiguredFeatures, withFeaturesOff } from "./left-out.ts";
 

@@ -3,9 +3,9 @@
  * With `log_json`, each of these is a JSON line, too. No log level hides them.
  */
 
+import type { AgentConfig } from "../../core/config/config.ts";
 import type { Stdio } from "../../core/ports/stdio.ts";
 import type { LogLevel } from "../../core/ports/telemetry.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
 import type { RootLogger } from "../ports/portable/telemetry/logger.ts";
 import { banner, bannerFields } from "./banner.ts";
 

@@ -1,7 +1,7 @@
 /** Runs plugins/audit, which is written for the stable interface, as a built-in feature. */
 
+import type { AuditConfig } from "../../core/config/audit.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/interfaces/plugin/plugin.ts";
-import type { AuditConfig } from "../../core/state/config/audit.ts";
 import type { Plugin } from "../plugin-host/plugin.ts";
 
 type AuditSettings = AuditConfig & { readonly print: (stream: "stdout" | "stderr", line: string) => void };

@@ -1,8 +1,8 @@
 /** The table that `consul agent` prints at its start. */
 
+import type { AgentConfig, ListenAddress } from "../../core/config/config.ts";
+import { isAnyAddress } from "../../core/config/network.ts";
 import { formatAddress } from "../../core/ports/net.ts";
-import type { AgentConfig, ListenAddress } from "../../core/state/config/config.ts";
-import { isAnyAddress } from "../../core/state/config/network.ts";
 import { proconsulVersion } from "../../core/version.ts";
 
 const defaultApiAddress = "http://127.0.0.1:8500";

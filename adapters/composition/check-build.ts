@@ -1,7 +1,7 @@
 /** Checks the plugins of a build. It runs under Bun, which imports them as the executable will. */
 
 import { messageOf } from "../../core/base/errors/errors.ts";
-import { emptySources, loadConfig } from "../../core/state/config/load.ts";
+import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { FullRuntime } from "../ports/node-api/runtime.ts";
 import { leftOutSuffix } from "./left-out.ts";
 import { loadProgram, type Program, type RunConsulOptions } from "./program.ts";

@@ -1,10 +1,10 @@
 /** Lets plugins supply defaults while the configuration is loaded (`configDefaults`). */
 
+import type { ConfigSources } from "../../core/config/load.ts";
+import type { Settings } from "../../core/config/schema/decode.ts";
+import { mergeSettings } from "../../core/config/schema/merge.ts";
 import { type AnyPlugin, pluginConfigKeys } from "../../core/interfaces/plugin/host.ts";
 import type { ConfigDefaultsContext } from "../../core/interfaces/plugin/plugin.ts";
-import type { ConfigSources } from "../../core/state/config/load.ts";
-import type { Settings } from "../../core/state/config/schema/decode.ts";
-import { mergeSettings } from "../../core/state/config/schema/merge.ts";
 import { requirePlugin } from "./required-plugins.ts";
 
 interface PluginDefaultsOptions extends Pick<ConfigDefaultsContext, "runtime" | "print"> {

@@ -1,8 +1,8 @@
 /** The providers of plugins/auto-join for commands, which run without an agent. */
 
+import type { PluginEntry } from "../../core/config/plugins.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { CancelSource } from "../../core/scheduling/time/cancel-source.ts";
-import type { PluginEntry } from "../../core/state/config/plugins.ts";
 import { loadProvider, providerNames } from "../../plugins/auto-join/built-in.ts";
 import { openJoinAddressSource } from "../../plugins/auto-join/source.ts";
 import type { AutoJoinProviders } from "../../plugins/cli/context.ts";

@@ -2,10 +2,10 @@
 
 import { listOf, string } from "../../core/base/argument-rules.ts";
 import { AgentError } from "../../core/base/errors/errors.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
+import { allChecksOf, type ServiceDefinition } from "../../core/config/definitions/definitions.ts";
+import type { ConfigSources } from "../../core/config/load.ts";
 import type { Hooks } from "../../core/interfaces/plugin/hooks.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
-import { allChecksOf, type ServiceDefinition } from "../../core/state/config/definitions/definitions.ts";
-import type { ConfigSources } from "../../core/state/config/load.ts";
 import { type Requirement, requirements } from "./required-plugins.ts";
 
 /** The name of a built-in feature that can be left out. */

@@ -3,8 +3,8 @@
 import { AgentError, messageOf } from "../../core/base/errors/errors.ts";
 import type { Millis } from "../../core/base/types/ids.ts";
 import { logOutputFailing } from "../../core/base/warnings/resources.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
 import type { LogLevel } from "../../core/ports/mod.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
 import { isDiskFailure } from "../ports/portable/storage/directory.ts";
 import { LogFile } from "../ports/portable/telemetry/log-file.ts";
 import type { RootLogger } from "../ports/portable/telemetry/logger.ts";

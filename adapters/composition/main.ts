@@ -60,7 +60,7 @@ export function runCommand(runtime: FullRuntime, options: RunConsulOptions | und
     readConfigToValidate: async (sources) =>
       (await import("./validate-plugins.ts")).readConfigToValidate(sources, runtime, await program()),
     async checkCertificates(config, { mayGetMore }) {
-      const { loadCertificates, loadFiles } = await import("../../core/state/tls/files.ts");
+      const { loadCertificates, loadFiles } = await import("../../core/tls/files.ts");
       await (mayGetMore ? loadCertificates : loadFiles)(runtime, config.tls, config);
     },
     checkDataFiles: async (dataDir, config) =>

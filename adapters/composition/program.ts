@@ -2,8 +2,8 @@
 
 import { type Rules, rule } from "../../core/base/argument-rules.ts";
 import { AgentError } from "../../core/base/errors/errors.ts";
+import { parseOptions, parseSetting } from "../../core/config/arguments.ts";
 import type { DiscoveryProvider } from "../../core/interfaces/plugin/discovery.ts";
-import { parseOptions, parseSetting } from "../../core/state/config/arguments.ts";
 import type { Plugin } from "../plugin-host/plugin.ts";
 import { type Feature, parseWithout, requireFeature } from "./left-out.ts";
 

@@ -1,9 +1,9 @@
 /** A feature that the configuration enables must not be silently missing. */
 
 import { AgentError } from "../../core/base/errors/errors.ts";
+import { isPrimaryDatacenter } from "../../core/config/acl.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
 import type { AnyPlugin } from "../../core/interfaces/plugin/host.ts";
-import { isPrimaryDatacenter } from "../../core/state/config/acl.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
 
 export interface Requirement {
   readonly plugin: string;

@@ -6,10 +6,10 @@
 import type { Agent, AgentDependencies } from "../../core/agent/agent.ts";
 import { network } from "../../core/agent/network.ts";
 import { AgentError, messageOf } from "../../core/base/errors/errors.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
+import { sourcesFromFlags } from "../../core/config/flags.ts";
+import type { ConfigSources } from "../../core/config/load.ts";
 import { isInternalPlugin } from "../../core/interfaces/plugin/host.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
-import { sourcesFromFlags } from "../../core/state/config/flags.ts";
-import type { ConfigSources } from "../../core/state/config/load.ts";
 import { isDiskFailure } from "../ports/portable/storage/directory.ts";
 import { createConfigReader } from "./agent-config.ts";
 import { AgentOutput } from "./agent-output.ts";

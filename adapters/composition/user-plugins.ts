@@ -7,11 +7,11 @@
  */
 
 import { AgentError } from "../../core/base/errors/errors.ts";
+import { mergePluginSettings, type PluginEntry, type PluginSettings } from "../../core/config/plugins.ts";
 import { discoveryProviders } from "../../core/interfaces/plugin/discovery.ts";
 import { type AnyPlugin, isInternalPlugin } from "../../core/interfaces/plugin/host.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
 import { withTimeout } from "../../core/scheduling/time/with-timeout.ts";
-import { mergePluginSettings, type PluginEntry, type PluginSettings } from "../../core/state/config/plugins.ts";
 import type { ClientFactory } from "../client/fetch/client.ts";
 import { adaptProvider } from "../plugin-host/extensions/providers.ts";
 import { closeGuarded } from "../plugin-host/guards.ts";

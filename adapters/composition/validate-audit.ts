@@ -2,7 +2,7 @@
 import { access, constants, lstat, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { messageOf } from "../../core/base/errors/errors.ts";
-import type { AuditConfig } from "../../core/state/config/audit.ts";
+import type { AuditConfig } from "../../core/config/audit.ts";
 
 /** Rejects if plugins/audit could not write the file of a sink. */
 export async function validateAuditPaths({ sinks }: AuditConfig): Promise<void> {

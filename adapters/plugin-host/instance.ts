@@ -8,6 +8,7 @@
 
 import { AgentError } from "../../core/base/errors/errors.ts";
 import type { Millis } from "../../core/base/types/ids.ts";
+import type { PluginEntry } from "../../core/config/plugins.ts";
 import type { PluginStatus } from "../../core/interfaces/api/plugins.ts";
 import { discoveryProviders } from "../../core/interfaces/plugin/discovery.ts";
 import { createPluginLogger } from "../../core/interfaces/plugin/logger.ts";
@@ -15,7 +16,6 @@ import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/inte
 import { type Clock, pause } from "../../core/ports/clock.ts";
 import { abortWith, CancelSource } from "../../core/scheduling/time/cancel-source.ts";
 import { withTimeout } from "../../core/scheduling/time/with-timeout.ts";
-import type { PluginEntry } from "../../core/state/config/plugins.ts";
 import { type ClientFactory, createPortableClient } from "../client/fetch/client.ts";
 import { addAuditSink } from "./extensions/audit-sinks.ts";
 import { addCheckType } from "./extensions/check-types.ts";

@@ -1,8 +1,8 @@
 /** Runs the contract tests of contract.ts on a database, with any test runner. */
 
 import { callback } from "../../core/base/argument-rules.ts";
+import { parseSetting } from "../../core/config/arguments.ts";
 import type { Storage } from "../../core/ports/storage.ts";
-import { parseSetting } from "../../core/state/config/arguments.ts";
 import { type ContractTest, fileStoreContract, raftStoreContract, snapshotStoreContract } from "./contract.ts";
 
 /** The function `test` or `it` of a test runner, such as `node:test` or Vitest. */

@@ -1,8 +1,8 @@
 /** Reads the files of a data directory that people edit, as the agent will at its next start. */
 
 import type { Bytes } from "../base/bytes.ts";
+import type { AgentConfig } from "../config/config.ts";
 import type { Host } from "../ports/host.ts";
-import type { AgentConfig } from "../state/config/config.ts";
 import { parseNodeIdFile } from "./identity.ts";
 import { parseKeyringFile } from "./members/keyring-files.ts";
 import { checkPeers } from "./server/raft/peers-file.ts";

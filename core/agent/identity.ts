@@ -4,8 +4,8 @@ import { type Bytes, equalBytes, fileText, utf8 } from "../base/bytes.ts";
 import { AgentError } from "../base/errors/errors.ts";
 import { isNodeId } from "../base/text/node-id.ts";
 import { procedures } from "../base/warnings/procedures.ts";
+import type { AgentConfig } from "../config/config.ts";
 import { type Crypto, type FileStore, type Host, type Logger, uuid } from "../ports/mod.ts";
-import type { AgentConfig } from "../state/config/config.ts";
 
 /**
  * Takes the ID from the configuration, or else from the file `node-id` in the data directory. If

@@ -1,9 +1,9 @@
 /** Gauges of the agent's version, memory and role, sampled once a second as in Consul 1.8. */
 
 import type { Millis } from "../base/types/ids.ts";
+import type { AgentConfig } from "../config/config.ts";
 import { metricPrefixRules } from "../interfaces/operations/metric-filter.ts";
 import type { Clock, Host, MetricListener, Metrics, MetricsSettings, Timer } from "../ports/mod.ts";
-import type { AgentConfig } from "../state/config/config.ts";
 import { proconsulVersion } from "../version.ts";
 
 const interval: Millis = 1000;

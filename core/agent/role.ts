@@ -6,6 +6,7 @@
 import type { Bytes } from "../base/bytes.ts";
 import type { StringMap } from "../base/types/json.ts";
 import type { WarningSink } from "../base/warnings/warnings.ts";
+import type { AgentConfig } from "../config/config.ts";
 import type { AclApi, AgentTokensApi } from "../interfaces/api/acl.ts";
 import type { SnapshotApi } from "../interfaces/api/archive.ts";
 import type { AutopilotApi } from "../interfaces/api/autopilot.ts";
@@ -24,8 +25,7 @@ import type { DenialLog } from "../state/acl/denials.ts";
 import { permissionsTo } from "../state/acl/operations.ts";
 import type { Command } from "../state/catalog/model/commands.ts";
 import type { QueryKind } from "../state/catalog/model/queries.ts";
-import type { AgentConfig } from "../state/config/config.ts";
-import type { AgentTls } from "../state/tls/tls.ts";
+import type { AgentTls } from "../tls/tls.ts";
 import type { MembersOptions } from "./members/members.ts";
 import type { JoinProgress } from "./members/retry-join.ts";
 

@@ -1,7 +1,7 @@
 /** The warnings about security that an agent logs once, at its start. */
 
+import type { AgentConfig, ListenAddress } from "../config/config.ts";
 import { isLoopback } from "../formats/go/ip.ts";
-import type { AgentConfig, ListenAddress } from "../state/config/config.ts";
 
 /** Undefined if the agent listens only on loopback, or has both ACLs and TLS. */
 export function exposureWarning(config: AgentConfig): string | undefined {

@@ -10,6 +10,7 @@
 
 import { AgentError } from "../base/errors/errors.ts";
 import type { WarningSink } from "../base/warnings/warnings.ts";
+import type { AgentConfig } from "../config/config.ts";
 import type { AgentTokensApi } from "../interfaces/api/acl.ts";
 import type {
   BlockingOptions,
@@ -30,7 +31,6 @@ import type { Command, CommandResult } from "../state/catalog/model/commands.ts"
 import type { QueryKind, QueryOf, QueryResults } from "../state/catalog/model/queries.ts";
 import type { SessionRecord } from "../state/catalog/model/records.ts";
 import { requireValidCommand } from "../state/catalog/model/validate-command.ts";
-import type { AgentConfig } from "../state/config/config.ts";
 import type { Reboot } from "./local/reboot.ts";
 import type { RequestAdmission } from "./role.ts";
 

@@ -5,11 +5,11 @@
 
 import { type Bytes, fileText, utf8 } from "../base/bytes.ts";
 import { AgentError } from "../base/errors/errors.ts";
+import type { AclConfig, AgentTokenKind } from "../config/acl.ts";
 import { JsonError, parseJsonFile } from "../formats/go/json.ts";
 import type { AgentTokensApi } from "../interfaces/api/acl.ts";
 import type { FileStore, Logger } from "../ports/mod.ts";
 import { unknownTokenError } from "../state/acl/denial.ts";
-import type { AclConfig, AgentTokenKind } from "../state/config/acl.ts";
 import { isRecoveryToken } from "./acl/acl.ts";
 
 export interface AgentTokensOptions {

@@ -15,10 +15,10 @@ import { logMarkerFileName } from "../agent/server/raft/log-marker.ts";
 import { typeOf } from "../base/argument-rules.ts";
 import { type Bytes, emptyBytes, strictText, utf8 } from "../base/bytes.ts";
 import type { JsonObject } from "../base/types/json.ts";
+import { checkDefinition, serviceDefinition } from "../config/definitions/defaults.ts";
 import { isRecord } from "../formats/schema/validate.ts";
 import type { FileStore } from "../ports/storage.ts";
 import { nodeMaintenanceId, serviceMaintenanceId } from "../state/catalog/model/check-ids.ts";
-import { checkDefinition, serviceDefinition } from "../state/config/definitions/defaults.ts";
 import { renameField } from "./rename-field.ts";
 
 /**

@@ -3,8 +3,8 @@
 import { AgentError } from "../../core/base/errors/errors.ts";
 import { redactUrls } from "../../core/base/text/redact-url.ts";
 import type { StringMap } from "../../core/base/types/json.ts";
+import { expandEmbeddedAddress, type NetworkInterfaceSource } from "../../core/config/addresses/addresses.ts";
 import type { DiscoveryOptions, InternalDiscoveryProvider } from "../../core/interfaces/plugin/discovery.ts";
-import { expandEmbeddedAddress, type NetworkInterfaceSource } from "../../core/state/config/addresses/addresses.ts";
 
 /** Fills in the defaults and address templates. Throws `config-invalid`, which names the key. */
 export function resolveProviderOptions(

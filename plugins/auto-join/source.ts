@@ -3,12 +3,12 @@
 import { AgentError, messageOf } from "../../core/base/errors/errors.ts";
 import { oneLine } from "../../core/base/text/one-line.ts";
 import type { Millis } from "../../core/base/types/ids.ts";
+import { parseAutoJoinEntry } from "../../core/config/discovery-text.ts";
 import { parseSocketIp } from "../../core/formats/go/ip.ts";
 import type { AutoJoinSource } from "../../core/interfaces/api/discovery.ts";
 import type { InternalDiscoveryContext, InternalDiscoveryProvider } from "../../core/interfaces/plugin/discovery.ts";
 import { Backoff } from "../../core/interfaces/plugin/mod.ts";
 import { type Clock, pause } from "../../core/ports/clock.ts";
-import { parseAutoJoinEntry } from "../../core/state/config/discovery-text.ts";
 import { loadProvider } from "./built-in.ts";
 import { linkedTo, lookUp } from "./lookup.ts";
 import { hideSecrets, resolveProviderOptions } from "./options.ts";

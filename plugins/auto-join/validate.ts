@@ -1,11 +1,11 @@
 /** Finds the entries that can never join, for `consul validate`. It asks no provider. */
 
 import { AgentError, hasErrorCode, messageOf } from "../../core/base/errors/errors.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
+import { isAutoJoinEntry, parseAutoJoinEntry } from "../../core/config/discovery-text.ts";
 import type { DiscoveryOptions, InternalDiscoveryProvider } from "../../core/interfaces/plugin/discovery.ts";
 import type { ValidationContext } from "../../core/interfaces/plugin/validators.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
-import { isAutoJoinEntry, parseAutoJoinEntry } from "../../core/state/config/discovery-text.ts";
 import { loadProvider, providerNames } from "./built-in.ts";
 import { readCertificateFile, readTextFile } from "./files.ts";
 import { resolveProviderOptions } from "./options.ts";

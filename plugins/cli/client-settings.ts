@@ -9,7 +9,7 @@ import {
   readTlsSettings,
   readToken,
   type SettingSource,
-} from "../../core/state/config/client-credentials.ts";
+} from "../../core/config/client-credentials.ts";
 import { CommandError, printError } from "./command.ts";
 import type { CliContext } from "./context.ts";
 

@@ -4,6 +4,9 @@
  */
 
 import type { Bytes } from "../../core/base/bytes.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
+import type { ConfigSources } from "../../core/config/load.ts";
+import type { PluginEntry } from "../../core/config/plugins.ts";
 import type { ArchiveMeta } from "../../core/interfaces/archive/format.ts";
 import type { InternalDiscoveryProvider } from "../../core/interfaces/plugin/discovery.ts";
 import type { AnyPlugin } from "../../core/interfaces/plugin/host.ts";
@@ -20,9 +23,6 @@ import type { Storage } from "../../core/ports/storage.ts";
 import type { Streams, Tls } from "../../core/ports/streams.ts";
 import type { Logger, LogLevel } from "../../core/ports/telemetry.ts";
 import type { Command } from "../../core/state/catalog/model/commands.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
-import type { ConfigSources } from "../../core/state/config/load.ts";
-import type { PluginEntry } from "../../core/state/config/plugins.ts";
 import type { FlagOccurrence } from "./flags.ts";
 
 export interface CliContext {

@@ -1,7 +1,7 @@
 /** Providers on the command line, for `discover` and `join`. */
 
+import { pluginOfFlag } from "../../core/config/plugins.ts";
 import { goQuoteWhole } from "../../core/formats/go/text.ts";
-import { pluginOfFlag } from "../../core/state/config/plugins.ts";
 import { type Call, CommandError, orFail } from "./command.ts";
 import type { AutoJoinProviders } from "./context.ts";
 import { listFlag } from "./flags.ts";

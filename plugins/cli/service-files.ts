@@ -2,9 +2,9 @@
 
 import { messageOf } from "../../core/base/errors/errors.ts";
 import { NameMap } from "../../core/base/text/names.ts";
-import { checkIdsOf, type ServiceDefinition } from "../../core/state/config/definitions/definitions.ts";
-import { type FileDefinitions, validateUniqueIds, withoutRereadFiles } from "../../core/state/config/definitions/repeated-ids.ts";
-import { configFilesAt, loadDefinitionsFromFile, skippedFileWarning } from "../../core/state/config/load.ts";
+import { checkIdsOf, type ServiceDefinition } from "../../core/config/definitions/definitions.ts";
+import { type FileDefinitions, validateUniqueIds, withoutRereadFiles } from "../../core/config/definitions/repeated-ids.ts";
+import { configFilesAt, loadDefinitionsFromFile, skippedFileWarning } from "../../core/config/load.ts";
 import { CommandError, printError } from "./command.ts";
 import type { CliContext } from "./context.ts";
 

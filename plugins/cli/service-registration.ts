@@ -5,13 +5,13 @@
 
 import { isZeroValue, withoutEmpty } from "../../core/base/objects/json.ts";
 import type { Json, JsonObject } from "../../core/base/types/json.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../core/config/definitions/definitions.ts";
+import { checkDefinitionTable, serviceDefinitionTable } from "../../core/config/definitions/tables.ts";
 import { formatDuration } from "../../core/formats/go/duration.ts";
 import { list } from "../../core/formats/schema/schema.ts";
 import { mapFields, renameFields, shapeVariant } from "../../core/formats/schema/table.ts";
 import { jsonWriter } from "../../core/formats/schema/write-json.ts";
 import { servicePortShape } from "../../core/state/catalog/model/record-tables.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../core/state/config/definitions/definitions.ts";
-import { checkDefinitionTable, serviceDefinitionTable } from "../../core/state/config/definitions/tables.ts";
 
 // Consul's own command drops the token of a definition. If ACLs require a token, the agent then
 // cannot register the service in the catalog. So the token stays.

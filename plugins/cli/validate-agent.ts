@@ -1,6 +1,6 @@
 /** The part of `consul validate` and `consul migrate` that takes the steps of an agent's start. */
-import type { AgentConfig } from "../../core/state/config/config.ts";
-import { allChecksOf } from "../../core/state/config/definitions/definitions.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
+import { allChecksOf } from "../../core/config/definitions/definitions.ts";
 import type { CliContext } from "./context.ts";
 
 /** Rejects if the agent would not start. `skipsModules` means that a plugin is unchecked. */

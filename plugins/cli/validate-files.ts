@@ -1,5 +1,5 @@
 /** The part of `consul validate` that looks at the files and directories that settings name. */
-import type { AgentConfig } from "../../core/state/config/config.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
 import type { CliContext, ConfigToValidate } from "./context.ts";
 
 /** Rejects if a file that the agent reads at its start is missing or unusable. */

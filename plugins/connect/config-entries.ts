@@ -5,13 +5,13 @@
 
 import { SecondaryReplicator, type SecondaryReplicatorOptions, unknownFieldLogger } from "../../core/agent/leader/replication.ts";
 import { bootstrapEntryRejected } from "../../core/base/warnings/features.ts";
+import { isPrimaryDatacenter } from "../../core/config/acl.ts";
 import { type AgentConfig, messageOf } from "../../core/interfaces/plugin/mod.ts";
 import type { LeaderRoutine } from "../../core/interfaces/plugin/server.ts";
 import type { Catalog } from "../../core/state/catalog/catalog.ts";
 import type { Command } from "../../core/state/catalog/model/commands.ts";
 import type { ConfigEntryRecord } from "../../core/state/catalog/model/connect-records.ts";
 import { caseInsensitiveKey } from "../../core/state/catalog/tables/table.ts";
-import { isPrimaryDatacenter } from "../../core/state/config/acl.ts";
 import type { ConfigEntry } from "../../core/state/connect/config-entries.ts";
 import { normalizeAndValidateEntry } from "../../core/state/connect/entry-rules.ts";
 import { entryKinds, isEntryKind, unsupportedEntryKinds } from "../../core/state/connect/entry-schema.ts";

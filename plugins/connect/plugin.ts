@@ -14,6 +14,7 @@
  * server. So central service configuration works without this plugin.
  */
 
+import { checkBootstrapEntries } from "../../core/config/bootstrap-entries.ts";
 import { meshHandlers } from "../../core/interfaces/endpoints/config-entry.ts";
 import { caRoots } from "../../core/interfaces/endpoints/connect-ca.ts";
 import { discoveryChain } from "../../core/interfaces/endpoints/discovery-chain.ts";
@@ -25,7 +26,6 @@ import { gaugeEmitters } from "../../core/interfaces/plugin/plugin.ts";
 import type { ServerContext } from "../../core/interfaces/plugin/rpc.ts";
 import { leaderRoutines, queryPrerequisites, rpcMethods } from "../../core/interfaces/plugin/server.ts";
 import { permissionsTo } from "../../core/state/acl/operations.ts";
-import { checkBootstrapEntries } from "../../core/state/config/bootstrap-entries.ts";
 import { type ApiContext, apiContext } from "../http/context.ts";
 import { httpRoutes, type Route } from "../http/route.ts";
 import { setUpAutoEncrypt } from "./auto-encrypt.ts";

@@ -1,7 +1,7 @@
 /** The extension point through which other plugins answer the names of a domain. */
 
+import type { AgentConfig } from "../../core/config/config.ts";
 import type { ExtensionPoint } from "../../core/interfaces/plugin/plugin.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
 import { isDomainName, splitName, zoneOf } from "./names.ts";
 
 export interface ZoneExtension {

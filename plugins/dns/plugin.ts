@@ -19,6 +19,7 @@
 
 import { AgentError, assert, hasErrorCode } from "../../core/base/errors/errors.ts";
 import { recursorInvalid, recursorLoop } from "../../core/base/warnings/features.ts";
+import type { ListenAddress } from "../../core/config/config.ts";
 import type { AgentApi } from "../../core/interfaces/api/agent.ts";
 import {
   type InternalContext,
@@ -27,7 +28,6 @@ import {
   queryExecutors,
 } from "../../core/interfaces/plugin/plugin.ts";
 import type { Address, ByteStream, DatagramSocket, Datagrams, Packet, StreamListener } from "../../core/ports/mod.ts";
-import type { ListenAddress } from "../../core/state/config/config.ts";
 import { listenOnIpv6Loopback } from "../shared/ipv6-loopback.ts";
 import { dnsZones, failedDnsZones } from "./extension.ts";
 import { Lookup } from "./lookup.ts";

@@ -1,7 +1,7 @@
 import type { Millis } from "../../core/base/types/ids.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
 import { isLoopback, parseUnmappedIp } from "../../core/formats/go/ip.ts";
 import type { Address } from "../../core/ports/net.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
 import { splitName, type Zones, zoneOf } from "./names.ts";
 import type { SizeRules } from "./size.ts";
 

@@ -16,6 +16,7 @@ import {
   unsupportedOutcome,
 } from "../../core/agent/checks/runs.ts";
 import { badRequest, rejected } from "../../core/base/errors/errors.ts";
+import type { CheckDefinition } from "../../core/config/definitions/definitions.ts";
 import { type CheckOutcome, checkTypes, type RunLimits } from "../../core/interfaces/plugin/check-types.ts";
 import {
   AgentError,
@@ -32,7 +33,6 @@ import {
   text,
   utf8,
 } from "../../core/interfaces/plugin/mod.ts";
-import type { CheckDefinition } from "../../core/state/config/definitions/definitions.ts";
 
 export const dockerCheckPlugin: InternalPlugin = {
   kind: "internal",

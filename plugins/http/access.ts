@@ -3,12 +3,12 @@
  * `http_config.block_endpoints` and `http_config.allow_write_http_from`.
  */
 
+import type { AgentConfig } from "../../core/config/config.ts";
 import { inNetworks, parseUnmappedIp } from "../../core/formats/go/ip.ts";
 import type { AgentApi } from "../../core/interfaces/api/agent.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
 import { anonymousToken, type Caller } from "../../core/state/acl/acl.ts";
 import type { Permission } from "../../core/state/acl/authorizer.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
 import { permissionForLocalCheck } from "./local-access.ts";
 import { headerToken, readToken } from "./query.ts";
 import { parseQueryString } from "./query-string.ts";

@@ -2,6 +2,13 @@
 
 import type { Bytes } from "../../core/base/bytes.ts";
 import type { StringMap } from "../../core/base/types/json.ts";
+import {
+  tenancyFields,
+  unsupportedCheckFields,
+  unsupportedNodeFields,
+  unsupportedRegistrationFields,
+  unsupportedServiceFields,
+} from "../../core/config/definitions/unsupported-fields.ts";
 import { formatDuration, millisOfNanoseconds, parseDuration } from "../../core/formats/go/duration.ts";
 import { JsonError, parseLiteralJsonBody } from "../../core/formats/go/json.ts";
 import {
@@ -31,13 +38,6 @@ import {
   serviceRecordShape,
 } from "../../core/state/catalog/model/record-tables.ts";
 import type { ServiceFields } from "../../core/state/catalog/model/records.ts";
-import {
-  tenancyFields,
-  unsupportedCheckFields,
-  unsupportedNodeFields,
-  unsupportedRegistrationFields,
-  unsupportedServiceFields,
-} from "../../core/state/config/definitions/unsupported-fields.ts";
 import { goFieldsOfShape, proxyConfigGoType } from "./registration/go-types.ts";
 import { HttpError } from "./reply.ts";
 import type { HttpRequest } from "./route.ts";

@@ -5,13 +5,13 @@
 
 import { hasErrorCode } from "../../core/base/errors/errors.ts";
 import { sameName } from "../../core/base/text/names.ts";
+import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../../core/config/definitions/definitions.ts";
 import type { AgentApi } from "../../core/interfaces/api/agent.ts";
 import { type PermissionGuard, unknownIdError } from "../../core/interfaces/api/local.ts";
 import type { Caller } from "../../core/state/acl/acl.ts";
 import type { Permission } from "../../core/state/acl/authorizer.ts";
 import { permissionsForService } from "../../core/state/acl/operations.ts";
 import { maintenanceTargetOf } from "../../core/state/catalog/model/check-ids.ts";
-import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../../core/state/config/definitions/definitions.ts";
 
 type Holder = Pick<AgentApi, "local" | "config">;
 type Action = "read" | "write";

@@ -2,11 +2,11 @@
 
 import { NameMap, sameName } from "../../core/base/text/names.ts";
 import type { AuditTarget } from "../../core/base/types/audit.ts";
+import { checkIdsOf, type ServiceDefinition } from "../../core/config/definitions/definitions.ts";
+import { sidecarName, sidecarOf } from "../../core/config/definitions/sidecar.ts";
 import type { AgentApi } from "../../core/interfaces/api/agent.ts";
 import { checkTarget, serviceTarget } from "../../core/interfaces/operations/audit.ts";
 import { serviceMaintenanceId } from "../../core/state/catalog/model/check-ids.ts";
-import { checkIdsOf, type ServiceDefinition } from "../../core/state/config/definitions/definitions.ts";
-import { sidecarName, sidecarOf } from "../../core/state/config/definitions/sidecar.ts";
 
 type Holder = Pick<AgentApi, "local" | "config">;
 

@@ -11,9 +11,9 @@
  */
 
 import { oneLine } from "../../core/base/text/one-line.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
 import { parseIp } from "../../core/formats/go/ip.ts";
 import type { DirectRequest } from "../../core/ports/http.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
 import { isReadMethod } from "./access.ts";
 import { textReply } from "./reply.ts";
 import type { HttpReply } from "./route.ts";

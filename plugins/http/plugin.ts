@@ -19,11 +19,11 @@
 import { type Bytes, emptyBytes } from "../../core/base/bytes.ts";
 import { AgentError } from "../../core/base/errors/errors.ts";
 import type { Millis } from "../../core/base/types/ids.ts";
+import { type AgentConfig, clientConnectionLimit, type ListenAddress } from "../../core/config/config.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/interfaces/plugin/plugin.ts";
 import type { DirectRequest, DirectResponse, HttpListener, HttpServeOptions, HttpServer } from "../../core/ports/http.ts";
 import { RefusalLog } from "../../core/scheduling/limits/refusal-log.ts";
 import { CancelSource } from "../../core/scheduling/time/cancel-source.ts";
-import { type AgentConfig, clientConnectionLimit, type ListenAddress } from "../../core/state/config/config.ts";
 import { listenOnIpv6Loopback } from "../shared/ipv6-loopback.ts";
 import { verifyConnection } from "./access.ts";
 import { HttpApp } from "./app.ts";

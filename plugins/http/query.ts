@@ -4,12 +4,12 @@
  */
 
 import type { Millis } from "../../core/base/types/ids.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
 import { parseDuration } from "../../core/formats/go/duration.ts";
 import { parseBool, parseUint64 } from "../../core/formats/go/numbers.ts";
 import { goQuote } from "../../core/formats/go/text.ts";
 import type { AgentApi } from "../../core/interfaces/api/agent.ts";
 import type { BlockingOptions, Consistency, ReadOptions, WriteOptions } from "../../core/interfaces/api/store.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
 import { cacheControlOf } from "./cache.ts";
 import { HttpError } from "./reply.ts";
 import { callerIpOf, type HttpRequest } from "./route.ts";

@@ -11,12 +11,12 @@
  */
 
 import { seedKeyringFiles } from "../../core/agent/members/keyring-files.ts";
+import type { Setting, Settings } from "../../core/config/schema/decode.ts";
+import { configError } from "../../core/config/schema/values.ts";
 import { isLoopback } from "../../core/formats/go/ip.ts";
 import { type Host, text, utf8 } from "../../core/interfaces/plugin/mod.ts";
 import type { ConfigDefaultsContext } from "../../core/interfaces/plugin/plugin.ts";
 import type { FileStore } from "../../core/ports/mod.ts";
-import type { Setting, Settings } from "../../core/state/config/schema/decode.ts";
-import { configError } from "../../core/state/config/schema/values.ts";
 import { type JoinCode, parseCode, rejectJoinCodeAsAddress } from "../shared/join-code.ts";
 import { createKeyPair, deriveJoinCodeKeys, type JoinGrant, type KeyPair } from "../shared/join-code-exchange.ts";
 import { chooseAddressPortsAndName, isOwnAddress } from "./placement.ts";

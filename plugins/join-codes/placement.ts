@@ -3,11 +3,11 @@
  * also chooses ports and a name that the agents there do not have.
  */
 
+import type { Settings } from "../../core/config/schema/decode.ts";
+import { defaultSettings } from "../../core/config/schema/defaults.ts";
 import { parseHttpUrl } from "../../core/formats/go/http-url.ts";
 import { parseUnmappedIp, specialNetworks } from "../../core/formats/go/ip.ts";
 import { type Address, AgentError, type Host, inNetworks, type Millis, type Streams } from "../../core/interfaces/plugin/mod.ts";
-import type { Settings } from "../../core/state/config/schema/decode.ts";
-import { defaultSettings } from "../../core/state/config/schema/defaults.ts";
 import { type Issuer, isOnLoopback } from "../shared/join-code.ts";
 import type { EnrollRuntime } from "./redeem.ts";
 

@@ -1,5 +1,6 @@
 /** Carries a new agent's request to the issuer: by RPC to a server, by HTTP to a rendezvous. */
 
+import { configError } from "../../core/config/schema/values.ts";
 import {
   type Address,
   AgentError,
@@ -17,7 +18,6 @@ import type { ByteStream } from "../../core/ports/streams.ts";
 import { callOnce, RpcClient } from "../../core/protocols/rpc/client.ts";
 import { firstByte } from "../../core/protocols/rpc/first-byte.ts";
 import type { EnrollmentRejectReason, JoinCodeRejectReason } from "../../core/state/catalog/model/join-code-records.ts";
-import { configError } from "../../core/state/config/schema/values.ts";
 import { describeIssuer, isOnLoopback } from "../shared/join-code.ts";
 import {
   type JoinGrant,

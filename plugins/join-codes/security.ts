@@ -4,10 +4,10 @@
  * lets it bypass all ACLs, so that must come from the holder of the CA's key.
  */
 
+import type { Setting, Settings } from "../../core/config/schema/decode.ts";
+import { Values } from "../../core/config/schema/values.ts";
+import { buildTlsAndAutoEncrypt } from "../../core/config/tls.ts";
 import type { Host } from "../../core/interfaces/plugin/mod.ts";
-import type { Setting, Settings } from "../../core/state/config/schema/decode.ts";
-import { Values } from "../../core/state/config/schema/values.ts";
-import { buildTlsAndAutoEncrypt } from "../../core/state/config/tls.ts";
 import type { JoinGrant } from "../shared/join-code-exchange.ts";
 
 export interface AclAndTlsNeeds {

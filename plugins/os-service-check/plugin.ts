@@ -1,9 +1,9 @@
 /** The state of a service of the operating system. Consul has such checks only on Windows. */
 
 import { failureOutcome, type RunDependencies, unsupportedOutcome } from "../../core/agent/checks/runs.ts";
+import type { CheckDefinition } from "../../core/config/definitions/definitions.ts";
 import { type CheckOutcome, checkTypes, type RunLimits } from "../../core/interfaces/plugin/check-types.ts";
 import { type InternalPlugin, messageOf, text } from "../../core/interfaces/plugin/mod.ts";
-import type { CheckDefinition } from "../../core/state/config/definitions/definitions.ts";
 
 export const osServiceCheckPlugin: InternalPlugin = {
   kind: "internal",

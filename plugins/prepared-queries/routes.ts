@@ -1,5 +1,6 @@
 /** /v1/query: prepared queries. execute-route.ts executes and explains them. */
 
+import { unsupportedQueryTargetFields } from "../../core/config/definitions/unsupported-fields.ts";
 import { type DecodedFields, safeInt } from "../../core/formats/go/json-decode.ts";
 import { jsonArray, jsonInInsertionOrder } from "../../core/formats/go/json-write.ts";
 import { jsonWriter } from "../../core/formats/schema/write-json.ts";
@@ -10,7 +11,6 @@ import {
 } from "../../core/interfaces/operations/prepared-queries.ts";
 import { AgentError } from "../../core/interfaces/plugin/mod.ts";
 import { preparedQueryFromJson, preparedQueryShape } from "../../core/state/catalog/model/prepared-query-fields.ts";
-import { unsupportedQueryTargetFields } from "../../core/state/config/definitions/unsupported-fields.ts";
 import { callerOf } from "../http/access.ts";
 import { readBody } from "../http/bodies.ts";
 import { type ApiContext, serveShared } from "../http/context.ts";

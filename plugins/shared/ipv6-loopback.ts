@@ -1,6 +1,6 @@
 import { hasErrorCode, messageOf } from "../../core/base/errors/errors.ts";
+import type { ListenAddress } from "../../core/config/config.ts";
 import type { Address, Logger } from "../../core/ports/mod.ts";
-import type { ListenAddress } from "../../core/state/config/config.ts";
 
 /**
  * Calls `listen` for ::1 if one of an interface's `bound` addresses includes 127.0.0.1. Clients

@@ -15,10 +15,10 @@
 
 import { AgentError, messageOf } from "../../core/base/errors/errors.ts";
 import type { Millis } from "../../core/base/types/ids.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
 import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/interfaces/plugin/plugin.ts";
 import { configValidators } from "../../core/interfaces/plugin/validators.ts";
 import type { Logger } from "../../core/ports/telemetry.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
 import { type InProcessHttpApi, inProcessHttpApiPoint } from "../http/route.ts";
 import { parseWatchDefinition, type WatchDefinition } from "./definition.ts";
 import { RunningWatch } from "./running-watch.ts";

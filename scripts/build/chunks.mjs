@@ -23,7 +23,7 @@ const companions = {
     "core/formats/go/json.ts",
     "core/formats/go/numbers.ts",
     "core/formats/http-api/foreign-response.ts",
-    "core/state/config/client-credentials.ts",
+    "core/config/client-credentials.ts",
   ],
   "adapters/composition/main.ts": [
     "adapters/runtimes/node/cli.ts",

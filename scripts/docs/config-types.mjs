@@ -3,11 +3,11 @@
 import { describedRows } from "./configuration.mjs";
 import { fill } from "./markdown.mjs";
 
-export const configTypesFile = "core/state/config/input-keys.ts";
+export const configTypesFile = "core/config/input-keys.ts";
 
 const columnsMax = 100;
 
-const header = `// scripts/reference generates this file from the tables in core/state/config/schema, and from
+const header = `// scripts/reference generates this file from the tables in core/config/schema, and from
 // scripts/docs/descriptions. Do not edit it.`;
 
 const keyTypes = {

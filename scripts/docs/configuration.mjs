@@ -110,7 +110,7 @@ function allSections(tables) {
   return [...sections, { title: "Keys without effect", entries: rest.sort(([left], [right]) => (left < right ? -1 : 1)) }];
 }
 
-/** core/state/config/plugins.ts reads this key before the table of keys applies. */
+/** core/config/plugins.ts reads this key before the table of keys applies. */
 const pluginsRow = { key: "plugins", type: "object", reloadable: false, status: "built", flag: "plugin" };
 
 /** Both names of a renamed key have the same default. */

@@ -51,8 +51,8 @@ export function surplusFiles({ folder }, pages) {
 /** The modules with the agent's tables are bundled first, which also embeds the web UI. */
 async function loadTables() {
   const modules = [
-    ...["keys", "definition-keys", "defaults", "unsupported"].map((name) => `core/state/config/schema/${name}.ts`),
-    ...["core/state/config/flags.ts", "plugins/cli/command-table.ts", "plugins/cli/command-help.ts", "plugins/cli/help.ts"],
+    ...["keys", "definition-keys", "defaults", "unsupported"].map((name) => `core/config/schema/${name}.ts`),
+    ...["core/config/flags.ts", "plugins/cli/command-table.ts", "plugins/cli/command-help.ts", "plugins/cli/help.ts"],
     "adapters/runtimes/node/embed.ts",
   ];
   const outfile = resolve(`.build/reference-${process.pid}.mjs`);

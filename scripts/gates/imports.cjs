@@ -113,7 +113,7 @@ module.exports = {
         pathNot: [
           lowerCore,
           "^core/agent/extension[.]ts",
-          "^core/state/(acl|capacity|catalog|config|connect)/",
+          "^core/(config|state)/",
           "^core/interfaces/(api|operations|plugin|endpoints/wire|archive/(format|tar|verify)[.]ts)",
         ],
       },

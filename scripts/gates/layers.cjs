@@ -54,11 +54,9 @@ const layers = {
     ["core/state/catalog/snapshot"],
     ["core/state/catalog"],
     ["core/state/acl", "core/state/capacity"],
-    ["core/state/config/addresses", "core/state/config/definitions"],
-    ["core/state/config/schema"],
-    ["core/state/config"],
-    ["core/state/tls"],
   ],
+  config: [["core/config/addresses", "core/config/definitions"], ["core/config/schema"], ["core/config"]],
+  tls: [["core/tls"]],
   interfaces: [
     ["core/interfaces/api"],
     ["core/interfaces/operations"],

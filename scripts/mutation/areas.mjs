@@ -112,7 +112,7 @@ export const areas = {
   "plugin-host": {
     sources: [
       "core/interfaces/plugin",
-      "core/state/config/plugins.ts",
+      "core/config/plugins.ts",
       "adapters/plugin-host",
       "adapters/composition/loading",
       ...["plugin-commands", "required-plugins", "user-plugins", "validate-plugins"].map(
@@ -125,7 +125,7 @@ export const areas = {
     sources: [
       "plugins/cli/migrate",
       "plugins/cli/commands/migrate.ts",
-      "core/state/config/migration.ts",
+      "core/config/migration.ts",
       "adapters/composition/data-files.ts",
     ],
     tests: ["plugins/cli/migrate", "adapters/composition/data-files"],

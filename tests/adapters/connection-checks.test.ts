@@ -4,9 +4,9 @@
  */
 import { runGrpc, runHttp2Ping, runSecureTcp } from "../../core/agent/checks/connections.ts";
 import { type Bytes, fromHex, utf8 } from "../../core/base/bytes.ts";
+import type { CheckDefinition } from "../../core/config/definitions/definitions.ts";
 import type { ByteStream, TlsOptions } from "../../core/ports/streams.ts";
 import { CancelSource } from "../../core/scheduling/time/cancel-source.ts";
-import type { CheckDefinition } from "../../core/state/config/definitions/definitions.ts";
 import { ample } from "../contract/subject.ts";
 import { noCheck } from "../core/agent/checks/script.ts";
 import { assert, describe, it } from "../support/harness.ts";

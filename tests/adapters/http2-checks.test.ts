@@ -2,11 +2,11 @@
 import { runGrpc, runHttp2Ping } from "../../core/agent/checks/connections.ts";
 import { runHttp } from "../../core/agent/checks/runs.ts";
 import { type Bytes, fromHex, utf8 } from "../../core/base/bytes.ts";
+import type { CheckDefinition } from "../../core/config/definitions/definitions.ts";
 import type { Http2ServerStream } from "../../core/ports/http2.ts";
 import { formatAddress } from "../../core/ports/net.ts";
 import type { ByteStream } from "../../core/ports/streams.ts";
 import { CancelSource } from "../../core/scheduling/time/cancel-source.ts";
-import type { CheckDefinition } from "../../core/state/config/definitions/definitions.ts";
 import { ample } from "../contract/subject.ts";
 import { noCheck } from "../core/agent/checks/script.ts";
 import { identities, presenting, runtime } from "../restrictions/loopback.ts";

@@ -1,6 +1,6 @@
 /** Walks the structs into which Consul 1.8.7 decodes its configuration. */
 import { readFileSync } from "node:fs";
-import { configKeys } from "../../core/state/config/schema/keys.ts";
+import { configKeys } from "../../core/config/schema/keys.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { findGoSource } from "../support/peer.ts";
 

@@ -6,10 +6,10 @@ import type { Agent } from "../../core/agent/agent.ts";
 import { network } from "../../core/agent/network.ts";
 import { createServer } from "../../core/agent/server/server.ts";
 import { utf8 } from "../../core/base/bytes.ts";
+import { sourcesFromFlags } from "../../core/config/flags.ts";
+import { type ConfigSources, loadConfig } from "../../core/config/load.ts";
 import type { AnyPlugin } from "../../core/interfaces/plugin/host.ts";
 import type { Runtime } from "../../core/ports/mod.ts";
-import { sourcesFromFlags } from "../../core/state/config/flags.ts";
-import { type ConfigSources, loadConfig } from "../../core/state/config/load.ts";
 import { FakeHost } from "../support/fake-host.ts";
 import { assert } from "../support/harness.ts";
 

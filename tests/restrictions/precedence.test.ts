@@ -3,7 +3,7 @@
  * The other tests in this directory observe the effect of the first form in each row. Every other
  * form must give exactly the same configuration, and therefore has the same effect.
  */
-import { loadConfig } from "../../core/state/config/load.ts";
+import { loadConfig } from "../../core/config/load.ts";
 import { FakeHost } from "../support/fake-host.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { type Settings, titleOf, writeSettings } from "./configured-agent.ts";

@@ -11,6 +11,7 @@ import { createRuntime } from "../../adapters/runtimes/node/runtime.ts";
 import type { Agent } from "../../core/agent/agent.ts";
 import { text, utf8 } from "../../core/base/bytes.ts";
 import { noWarnings } from "../../core/base/warnings/warnings.ts";
+import { emptySources, loadConfig } from "../../core/config/load.ts";
 import type { CertificateWithKey } from "../../core/ports/certificates.ts";
 import { type Address, type ByteStream, formatAddress, type TlsOptions } from "../../core/ports/mod.ts";
 import { encodeDnsQuery } from "../../core/protocols/dns/codec.ts";
@@ -19,8 +20,7 @@ import { encodeFrame, FrameReader, frameType } from "../../core/protocols/peers/
 import { encodeHello } from "../../core/protocols/peers/handshake.ts";
 import { callOnce } from "../../core/protocols/rpc/client.ts";
 import { firstByte } from "../../core/protocols/rpc/first-byte.ts";
-import { emptySources, loadConfig } from "../../core/state/config/load.ts";
-import { AgentTls } from "../../core/state/tls/tls.ts";
+import { AgentTls } from "../../core/tls/tls.ts";
 import { readAll } from "../contract/streams.ts";
 import { testAuthority } from "../support/certificates.ts";
 import type { AgentHandle, CreateAgentOptions } from "../support/embedded.ts";

@@ -1,5 +1,5 @@
 /** A failure reaches the catalog while its agent can only gossip. */
-import { checkDefinition, serviceDefinition } from "../../core/state/config/definitions/defaults.ts";
+import { checkDefinition, serviceDefinition } from "../../core/config/definitions/defaults.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { eventually, sleep } from "./agent-swarm.ts";
 import { Datacenter, type Machine } from "./identity-swarm.ts";

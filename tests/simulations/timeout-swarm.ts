@@ -15,9 +15,9 @@
 import { utf8 } from "../../core/base/bytes.ts";
 import { messageOf } from "../../core/base/errors/errors.ts";
 import type { Millis } from "../../core/base/types/ids.ts";
+import { checkDefinition } from "../../core/config/definitions/defaults.ts";
 import { pauseAwareClock } from "../../core/ports/clock.ts";
 import { type Random, randomBelow, randomBetween } from "../../core/ports/random.ts";
-import { checkDefinition } from "../../core/state/config/definitions/defaults.ts";
 import { check, Violation } from "../simulator/checkers/violation.ts";
 import type { SimHost } from "../simulator/host.ts";
 import { eventually, put, sleep } from "./agent-swarm.ts";

@@ -1,13 +1,13 @@
 /** The leader routines over a catalog, with nobody to manage but the members. */
 import { Leader } from "../../core/agent/leader/leader.ts";
 import { SessionExpiry } from "../../core/agent/leader/sessions.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
 import type { Member } from "../../core/interfaces/api/cluster.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import { noMetrics } from "../../core/ports/telemetry.ts";
 import type { Catalog } from "../../core/state/catalog/catalog.ts";
 import { defaultRetention } from "../../core/state/catalog/model/changes.ts";
 import type { Command, CommandResult } from "../../core/state/catalog/model/commands.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
 import { silent } from "./raft-driver.ts";
 
 export interface Surroundings {

@@ -2,11 +2,11 @@
 import { join } from "node:path";
 import { createRuntime } from "../../adapters/runtimes/node/runtime.ts";
 import { type Bytes, concat, emptyBytes, text, utf8 } from "../../core/base/bytes.ts";
+import type { AgentConfig } from "../../core/config/config.ts";
 import { type Encodable, encode } from "../../core/formats/codec/msgpack.ts";
 import type { ArchiveMeta } from "../../core/interfaces/archive/format.ts";
 import { type Address, formatAddress } from "../../core/ports/net.ts";
 import type { Command } from "../../core/state/catalog/model/commands.ts";
-import type { AgentConfig } from "../../core/state/config/config.ts";
 import { CommandError } from "../../plugins/cli/command.ts";
 import { runCommandLine } from "../../plugins/cli/command-line.ts";
 import type { CliContext, DataDirectoryAccess } from "../../plugins/cli/context.ts";

@@ -4,6 +4,7 @@
  */
 
 import { type Bytes, utf8 } from "../../core/base/bytes.ts";
+import { parseService } from "../../core/config/definitions-from-code.ts";
 import { parseIp } from "../../core/formats/go/ip.ts";
 import type { Address } from "../../core/ports/net.ts";
 import { consulProtocolVersions } from "../../core/protocols/serf/config.ts";
@@ -11,7 +12,6 @@ import { encodeSerf, encodeTags } from "../../core/protocols/serf/wire.ts";
 import { Keyring } from "../../core/protocols/swim/keyring.ts";
 import { openPacket, packPacket } from "../../core/protocols/swim/packets.ts";
 import { encodeMessage } from "../../core/protocols/swim/wire.ts";
-import { parseService } from "../../core/state/config/definitions-from-code.ts";
 import { aclPlugin } from "../../plugins/acl/plugin.ts";
 import { eventually, sleep, startAgent } from "../simulations/agent-swarm.ts";
 import { World } from "../simulator/world.ts";

@@ -1,13 +1,8 @@
 /** Turns the variables of the command line into options of the client. */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { messageOf } from "../../../core/base/errors/errors.ts";
+import { authorizationOf, readTlsSettings, readToken, type SettingSource } from "../../../core/config/client-credentials.ts";
 import { proxyFromEnvironment } from "../../../core/formats/go/http-proxy.ts";
-import {
-  authorizationOf,
-  readTlsSettings,
-  readToken,
-  type SettingSource,
-} from "../../../core/state/config/client-credentials.ts";
 import { grantedEnvironment } from "../../ports/node-api/system/permissions.ts";
 import { agentUrlsOf, certificateVariables } from "../addresses.ts";
 import { ConsulError } from "../errors.ts";

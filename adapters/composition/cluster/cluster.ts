@@ -6,8 +6,8 @@
 import { integer, listOf, type Rules, rule } from "../../../core/base/argument-rules.ts";
 import { AgentError } from "../../../core/base/errors/errors.ts";
 import type { Millis } from "../../../core/base/types/ids.ts";
+import { parseArgument, parseOptions, parseSetting } from "../../../core/config/arguments.ts";
 import type { Clock } from "../../../core/ports/mod.ts";
-import { parseArgument, parseOptions, parseSetting } from "../../../core/state/config/arguments.ts";
 import { type ClientFactory, createPortableClient } from "../../client/fetch/client.ts";
 import { memoryStorage } from "../../ports/portable/storage/memory.ts";
 import { prefixLogger } from "../agent-logger.ts";

@@ -4,6 +4,8 @@
  */
 import type { Agent } from "../../../core/agent/agent.ts";
 import { boolean, integer, nonEmpty, oneOf, type Rules, rule, string } from "../../../core/base/argument-rules.ts";
+import { parseArgument, parseOptions } from "../../../core/config/arguments.ts";
+import type { AgentConfig } from "../../../core/config/config.ts";
 import type { AgentApi } from "../../../core/interfaces/api/agent.ts";
 import type { ChangesOptions } from "../../../core/interfaces/api/changes.ts";
 import type { ClusterApi } from "../../../core/interfaces/api/cluster.ts";
@@ -12,8 +14,6 @@ import { type ExtensionPoint, repairApi } from "../../../core/interfaces/plugin/
 import type { Change } from "../../../core/state/catalog/model/changes.ts";
 import type { CheckStatusSince, KvRecord } from "../../../core/state/catalog/model/records.ts";
 import { isDeletion } from "../../../core/state/catalog/tables/kv-history.ts";
-import { parseArgument, parseOptions } from "../../../core/state/config/arguments.ts";
-import type { AgentConfig } from "../../../core/state/config/config.ts";
 import { createNodeRepairHandle, type NodeHandle, type Where, whereRules } from "./repair.ts";
 
 /** The internals of an embedded agent. Any release may change them. */

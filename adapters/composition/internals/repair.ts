@@ -2,10 +2,10 @@
 
 import { boolean, defined, nonEmpty, type Rules, string } from "../../../core/base/argument-rules.ts";
 import { AgentError } from "../../../core/base/errors/errors.ts";
+import { parseArgument, parseOptions } from "../../../core/config/arguments.ts";
 import type { CheckRunReport } from "../../../core/interfaces/api/local.ts";
 import type { Repair, RepairApi, RepairResult } from "../../../core/interfaces/api/repair.ts";
 import type { WriteOptions } from "../../../core/interfaces/api/store.ts";
-import { parseArgument, parseOptions } from "../../../core/state/config/arguments.ts";
 
 /** The datacenter and ACL token of a request. Default: the agent's datacenter and default token. */
 export type Where = Pick<WriteOptions, "datacenter" | "token">;

@@ -8,9 +8,9 @@
 
 import { AgentError } from "../../../core/base/errors/errors.ts";
 import type { Millis } from "../../../core/base/types/ids.ts";
+import { mergePluginSettings, type PluginEntry } from "../../../core/config/plugins.ts";
 import type { Runtime } from "../../../core/ports/mod.ts";
 import { withTimeout } from "../../../core/scheduling/time/with-timeout.ts";
-import { mergePluginSettings, type PluginEntry } from "../../../core/state/config/plugins.ts";
 import { parsePlugin } from "../../plugin-host/parse.ts";
 import type { Plugin } from "../../plugin-host/plugin.ts";
 import { describeThrown, StatusTracker } from "../../plugin-host/support/status.ts";

@@ -3,7 +3,7 @@
 import { lstat, readFile, stat } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import type { PluginEntry } from "../../../core/state/config/plugins.ts";
+import type { PluginEntry } from "../../../core/config/plugins.ts";
 import { exportedPlugin } from "../../plugin-host/parse.ts";
 import { packageNameOf } from "./package-name.ts";
 import { trustedPath } from "./trust.ts";

@@ -5,6 +5,8 @@ import { boolean, callback, nonEmpty, oneOf, parseFields, type Rules, rule } fro
 import { messageOf } from "../../../core/base/errors/errors.ts";
 import type { Millis } from "../../../core/base/types/ids.ts";
 import type { Json } from "../../../core/base/types/json.ts";
+import type { CheckDefinition } from "../../../core/config/definitions/definitions.ts";
+import { validateCheckTypeName } from "../../../core/config/definitions/validate.ts";
 import {
   type CheckOutcome,
   type CheckProblem,
@@ -15,8 +17,6 @@ import {
 import { pauseAwareClock } from "../../../core/ports/clock.ts";
 import { abortWith } from "../../../core/scheduling/time/cancel-source.ts";
 import { withTimeout } from "../../../core/scheduling/time/with-timeout.ts";
-import type { CheckDefinition } from "../../../core/state/config/definitions/definitions.ts";
-import { validateCheckTypeName } from "../../../core/state/config/definitions/validate.ts";
 import { applySchema, type Schema, schemaRule } from "../support/schema.ts";
 import type { PluginScope } from "../support/scope.ts";
 import { describeThrown } from "../support/status.ts";

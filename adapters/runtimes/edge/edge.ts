@@ -12,10 +12,10 @@
 
 import { type Duration, duration, listOf, type Rules } from "../../../core/base/argument-rules.ts";
 import { AgentError, messageOf } from "../../../core/base/errors/errors.ts";
+import { parseOptions } from "../../../core/config/arguments.ts";
 import { isChangedByUrlParser } from "../../../core/formats/go/url.ts";
 import { isInternalPlugin } from "../../../core/interfaces/plugin/host.ts";
 import type { Alarms } from "../../../core/ports/alarms.ts";
-import { parseOptions } from "../../../core/state/config/arguments.ts";
 import { createRendezvous, durableObjectStorage, type Rendezvous } from "../../../plugins/auto-join/rendezvous/mod.ts";
 import { hashOf, matchesHash } from "../../../plugins/auto-join/rendezvous/secrets.ts";
 import { httpPlugin } from "../../../plugins/http/plugin.ts";
@@ -36,7 +36,7 @@ import { agentDefaults, type ConsulVariables, httpTokenFromEnv, localConfigFromE
 import { createSqlStore } from "./sql-store.ts";
 import type { SubrequestBudget } from "./subrequest-budget.ts";
 
-export type { ConfigInput } from "../../../core/state/config/input.ts";
+export type { ConfigInput } from "../../../core/config/input.ts";
 export type { DurableObjectContext, SqlStorage } from "./platform.ts";
 export type { ConsulVariables } from "./settings.ts";
 export type { BuiltInPlugin, Plugin };

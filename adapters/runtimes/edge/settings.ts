@@ -1,6 +1,6 @@
 import { AgentError, messageOf } from "../../../core/base/errors/errors.ts";
+import type { ConfigInput } from "../../../core/config/input.ts";
 import { parseJsonFile } from "../../../core/formats/go/json.ts";
-import type { ConfigInput } from "../../../core/state/config/input.ts";
 import { isStrongSecret } from "../../../plugins/auto-join/rendezvous/secrets.ts";
 
 /** The Worker's variables and secrets. */

@@ -4,8 +4,8 @@
  */
 
 import { AgentError } from "../../../core/base/errors/errors.ts";
+import { parseOptions } from "../../../core/config/arguments.ts";
 import { isInternalPlugin } from "../../../core/interfaces/plugin/host.ts";
-import { parseOptions } from "../../../core/state/config/arguments.ts";
 import { httpPlugin } from "../../../plugins/http/plugin.ts";
 import { uiPlugin } from "../../../plugins/ui/plugin.ts";
 import { type AgentHandle, agentRules, type CreateAgentOptions, createEmbeddedAgent } from "../../composition/embed.ts";

@@ -1,6 +1,7 @@
 /** The two forms of `AclApi`: for callers on the server port, and for those of the agent itself. */
 
 import type { Millis } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { AclApi, AgentTokensApi } from "../../interfaces/api/acl.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
 import { finish } from "../../scheduling/limits/steps.ts";
@@ -9,7 +10,6 @@ import type { Rule } from "../../state/acl/authorizer.ts";
 import { compileAuthorizer } from "../../state/acl/compile.ts";
 import { permissionDeniedError } from "../../state/acl/denial.ts";
 import type { DenialLog } from "../../state/acl/denials.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import { type Resolver, secretOrAnonymous } from "./resolver.ts";
 import { isSameSecret } from "./secret-map.ts";
 

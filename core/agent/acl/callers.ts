@@ -1,6 +1,8 @@
 /** Makes callers of grants. Tokens with the same rule sources share one compiled `Authorizer`. */
 
 import { AgentError } from "../../base/errors/errors.ts";
+import type { AclConfig } from "../../config/acl.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Crypto } from "../../ports/mod.ts";
 import type { CacheBudget } from "../../scheduling/limits/cache-budget.ts";
 import { LruCache } from "../../scheduling/limits/lru-cache.ts";
@@ -16,8 +18,6 @@ import type { Authorizer } from "../../state/acl/authorizer.ts";
 import { compileAuthorizer } from "../../state/acl/compile.ts";
 import { charactersOf, identityLists, legacyTokenRules, tokenRulesInDatacenter } from "../../state/acl/grants.ts";
 import type { PolicyRecord, TokenRecord, TokenWithRolesAndPolicies } from "../../state/catalog/model/acl-records.ts";
-import type { AclConfig } from "../../state/config/acl.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 
 const compiledMax = 4096;
 const compiledBytesPerCharacter = 8;

@@ -2,6 +2,7 @@
 
 import { AgentError, hasErrorCode, messageOf, tooManyHeldError } from "../../base/errors/errors.ts";
 import type { Cancel } from "../../base/types/cancel.ts";
+import { isPrimaryDatacenter } from "../../config/acl.ts";
 import type { Consistency } from "../../interfaces/api/store.ts";
 import { turnAfterWait } from "../../scheduling/limits/scheduler.ts";
 import { anonymousToken, type Caller } from "../../state/acl/acl.ts";
@@ -10,7 +11,6 @@ import { hashSecret, hiddenSecret } from "../../state/acl/secrets.ts";
 import type { Catalog } from "../../state/catalog/catalog.ts";
 import type { TokenWithRolesAndPolicies } from "../../state/catalog/model/acl-records.ts";
 import { grantTopics, type Subscription, topics } from "../../state/catalog/tables/watch.ts";
-import { isPrimaryDatacenter } from "../../state/config/acl.ts";
 import { PermissionWatches } from "./caller-watches.ts";
 import { CallerFactory, type CallerFactoryOptions, hasExpired } from "./callers.ts";
 import { type Resolver, reauthorizeAttemptsMax, unstablePermissionsError } from "./resolver.ts";

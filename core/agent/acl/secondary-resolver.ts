@@ -4,9 +4,9 @@
  */
 
 import type { Cancel } from "../../base/types/cancel.ts";
+import { isPrimaryDatacenter } from "../../config/acl.ts";
 import type { Consistency } from "../../interfaces/api/store.ts";
 import { anonymousToken, type Caller } from "../../state/acl/acl.ts";
-import { isPrimaryDatacenter } from "../../state/config/acl.ts";
 import { CatalogResolver, type CatalogResolverOptions } from "./catalog-resolver.ts";
 import { RemoteResolver, type RemoteResolverOptions } from "./remote-resolver.ts";
 import type { Resolver } from "./resolver.ts";

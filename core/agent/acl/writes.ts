@@ -5,6 +5,7 @@
 
 import { messageOf } from "../../base/errors/errors.ts";
 import { withFields } from "../../base/objects/with-fields.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { AclApi } from "../../interfaces/api/acl.ts";
 import type { StoreApi, WriteOptions } from "../../interfaces/api/store.ts";
 import type { Caller } from "../../state/acl/acl.ts";
@@ -16,7 +17,6 @@ import type { Command, CommandResult, RegisterCommand, TxnOp } from "../../state
 import type { SessionRecord } from "../../state/catalog/model/records.ts";
 import { ResultFilter } from "../../state/catalog/model/result-filter.ts";
 import type { RowLookup } from "../../state/catalog/model/rows.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import {
   mayWriteNodeAndService,
   permissionsForCommand,

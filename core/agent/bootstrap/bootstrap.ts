@@ -50,11 +50,11 @@
 
 import { AgentError, messageOf } from "../../base/errors/errors.ts";
 import type { Millis, NodeId } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, FileStore, Logger, Timer } from "../../ports/mod.ts";
 import { type Random, randomBetween } from "../../ports/random.ts";
 import type { RaftServer } from "../../protocols/raft/messages.ts";
 import { Backoff, backoffDelay } from "../../scheduling/limits/backoff.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import { serverKey } from "../members/index-keys.ts";
 import type { Members } from "../members/members.ts";
 import { potentialVoters } from "../members/servers.ts";

@@ -3,6 +3,7 @@
 import { noLeader } from "../../base/errors/errors.ts";
 import type { Cancel } from "../../base/types/cancel.ts";
 import type { LogIndex, Millis } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { CachedResult, SharedRead, StoreApi } from "../../interfaces/api/store.ts";
 import { type Clock, pause } from "../../ports/clock.ts";
 import { type Random, randomBetween } from "../../ports/random.ts";
@@ -10,7 +11,6 @@ import { Backoff } from "../../scheduling/limits/backoff.ts";
 import { RateLimit } from "../../scheduling/limits/rate-limit.ts";
 import { abortWith, CancelSource } from "../../scheduling/time/cancel-source.ts";
 import type { QueryKind } from "../../state/catalog/model/queries.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import type { CacheMetrics } from "./metrics.ts";
 
 export interface CacheWatchOptions {

@@ -6,12 +6,12 @@
 import { type Bytes, concat, emptyBytes, utf8 } from "../../base/bytes.ts";
 import { AgentError, messageOf } from "../../base/errors/errors.ts";
 import type { Millis } from "../../base/types/ids.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { repeatIfUnprocessed } from "../../formats/codec/http2-retry.ts";
 import type { CheckOutcome, RunLimits } from "../../interfaces/plugin/check-types.ts";
 import { type Http2Client, type Http2Headers, type Http2Stream, headerValue } from "../../ports/http2.ts";
 import type { ByteStream } from "../../ports/streams.ts";
 import { CancelSource } from "../../scheduling/time/cancel-source.ts";
-import type { CheckDefinition } from "../../state/config/definitions/definitions.ts";
 import { failureOutcome, parseDialAddress, type RunDependencies, unsupportedOutcome } from "./runs.ts";
 
 /** Connects and completes a TLS handshake. */

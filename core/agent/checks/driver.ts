@@ -7,6 +7,8 @@ import { AgentError } from "../../base/errors/errors.ts";
 import { deepEqual } from "../../base/objects/deep-equal.ts";
 import { NameMap, sameName } from "../../base/text/names.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../base/types/ids.ts";
+import { shadowedCheckKinds } from "../../config/definitions/check-kind.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { CheckOutcome } from "../../interfaces/plugin/check-types.ts";
 import { missedDeadlineCutoff } from "../../ports/clock.ts";
 import type { Alarms, Logger, Metrics, Random, Timer } from "../../ports/mod.ts";
@@ -15,8 +17,6 @@ import { backlogCutoff } from "../../scheduling/limits/backlog-aware-clock.ts";
 import { Turns } from "../../scheduling/limits/turns.ts";
 import { CancelSource } from "../../scheduling/time/cancel-source.ts";
 import type { CheckFields, CheckStatus } from "../../state/catalog/model/records.ts";
-import { shadowedCheckKinds } from "../../state/config/definitions/check-kind.ts";
-import type { CheckDefinition } from "../../state/config/definitions/definitions.ts";
 import {
   type AliasInput,
   type AliasTarget,

@@ -3,8 +3,8 @@
  */
 
 import type { Millis } from "../../base/types/ids.ts";
-import { checkKind } from "../../state/config/definitions/check-kind.ts";
-import type { CheckDefinition } from "../../state/config/definitions/definitions.ts";
+import { checkKind } from "../../config/definitions/check-kind.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 
 export type CheckPlan =
   | (PlanHead & { readonly kind: "ttl"; readonly ttl: Millis })

@@ -1,9 +1,9 @@
 /** Finds the plugin's type for a check, and decides whether the check may use it. */
 
 import { AgentError } from "../../base/errors/errors.ts";
+import { checkKind, reservedCheckTypes } from "../../config/definitions/check-kind.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { CheckOutcome, CheckProblem, InternalCheckType, RunLimits } from "../../interfaces/plugin/check-types.ts";
-import { checkKind, reservedCheckTypes } from "../../state/config/definitions/check-kind.ts";
-import type { CheckDefinition } from "../../state/config/definitions/definitions.ts";
 import { unsupportedOutcome } from "./runs.ts";
 
 export interface PluginCheckTypesOptions {

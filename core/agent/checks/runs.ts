@@ -4,6 +4,7 @@ import { text, utf8 } from "../../base/bytes.ts";
 import { AgentError, badRequest, messageOf, unreachable } from "../../base/errors/errors.ts";
 import { redactUrl, redactUrls } from "../../base/text/redact-url.ts";
 import type { Millis } from "../../base/types/ids.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { splitHostPort } from "../../formats/go/ip.ts";
 import type { CheckOutcome, RunLimits } from "../../interfaces/plugin/check-types.ts";
 import type { Http2 } from "../../ports/http2.ts";
@@ -11,7 +12,6 @@ import type { Clock, Datagrams, Host, HttpClient, ProcessRunner, Streams, Tls, T
 import type { Address } from "../../ports/net.ts";
 import type { ProcessCommand } from "../../ports/process-runner.ts";
 import type { CheckStatus } from "../../state/catalog/model/records.ts";
-import type { CheckDefinition } from "../../state/config/definitions/definitions.ts";
 import { scriptOutput, tailOutput, timedOutOutput } from "./output.ts";
 
 export interface RunDependencies {

@@ -2,8 +2,8 @@
 
 import { NameMap } from "../../base/text/names.ts";
 import type { LogIndex } from "../../base/types/ids.ts";
-import type { CheckDefinition } from "../../state/config/definitions/definitions.ts";
-import { sidecarName } from "../../state/config/definitions/sidecar.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
+import { sidecarName } from "../../config/definitions/sidecar.ts";
 import type { AliasInput } from "./alias.ts";
 
 /** The sessions of this agent's node. */

@@ -11,6 +11,7 @@
 
 import { messageOf } from "../../base/errors/errors.ts";
 import type { Millis } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { InternalClusterApi, Member } from "../../interfaces/api/cluster.ts";
 import type { WriteOptions } from "../../interfaces/api/store.ts";
 import { datacentersCall } from "../../interfaces/endpoints/catalog.ts";
@@ -20,7 +21,6 @@ import { leaderCall, peersCall } from "../../interfaces/endpoints/status.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import type { MemberEventKind } from "../../protocols/serf/members.ts";
 import { backoffDelay } from "../../scheduling/limits/backoff.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import { gossipApi, type Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";
 import type { ClientRpcStack } from "./servers.ts";

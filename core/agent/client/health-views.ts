@@ -17,6 +17,7 @@ import { copyOfText } from "../../base/bytes.ts";
 import { type AgentError, hasErrorCode, isServerOutageError } from "../../base/errors/errors.ts";
 import type { Cancel } from "../../base/types/cancel.ts";
 import type { Millis } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { Value } from "../../formats/codec/msgpack.ts";
 import {
   type BlockingOptions,
@@ -51,7 +52,6 @@ import { CancelSource } from "../../scheduling/time/cancel-source.ts";
 import type { QueryKind } from "../../state/catalog/model/queries.ts";
 import type { CheckServiceNode } from "../../state/catalog/model/records.ts";
 import { selectInstances } from "../../state/catalog/query/instances.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import { SharedResponses } from "../acl/shared-responses.ts";
 import type { ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";

@@ -9,8 +9,8 @@ import { noKnownServers, noLeader, serversUnreachable } from "../../base/warning
 import type { WarningSink } from "../../base/warnings/warnings.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { Backoff, type BackoffRange } from "../../scheduling/limits/backoff.ts";
-import { tlsWarningFor } from "../../state/tls/failures.ts";
-import type { AgentTls } from "../../state/tls/tls.ts";
+import { tlsWarningFor } from "../../tls/failures.ts";
+import type { AgentTls } from "../../tls/tls.ts";
 import type { ClientCluster } from "./cluster.ts";
 import type { ClientRpcStack, ConnectionFailure } from "./servers.ts";
 

@@ -5,6 +5,7 @@
 
 import { type AgentError, dialPrefix, hasErrorCode, isServerOutageError } from "../../base/errors/errors.ts";
 import type { Millis } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import { nodeSessions } from "../../interfaces/endpoints/session.ts";
 import { leaderCall, raftStatsCall } from "../../interfaces/endpoints/status.ts";
 import { pauseAwareClock } from "../../ports/clock.ts";
@@ -20,7 +21,6 @@ import {
 import { RpcClient } from "../../protocols/rpc/client.ts";
 import type { ResponseBudget } from "../../scheduling/limits/response-budget.ts";
 import { withTimeout } from "../../scheduling/time/with-timeout.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import type { ServerAvailability } from "../acl/remote-resolver.ts";
 import { probeAvailability } from "./availability.ts";
 import { noServersError, ServerCalls } from "./calls.ts";

@@ -19,6 +19,7 @@
 import { hasErrorCode, isServerOutageError } from "../../base/errors/errors.ts";
 import { deepEqual } from "../../base/objects/deep-equal.ts";
 import type { Millis } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { BlockingOptions, CachedResult, ReadMeta, SharedRead } from "../../interfaces/api/store.ts";
 import { tokenScopedCacheKey } from "../../interfaces/operations/read-key.ts";
 import { type Clock, pause, type Timer } from "../../ports/clock.ts";
@@ -32,7 +33,6 @@ import type { QueryKind, QueryOf } from "../../state/catalog/model/queries.ts";
 import type { CheckServiceNode } from "../../state/catalog/model/records.ts";
 import { selectInstances } from "../../state/catalog/query/instances.ts";
 import { caseInsensitiveKey } from "../../state/catalog/tables/table.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import { hasExpired } from "../acl/callers.ts";
 import { noServersError } from "./calls.ts";
 import { estimatedBytesPerInstance, MaterializedView, type ViewMemory } from "./materialized-view.ts";

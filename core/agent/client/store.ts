@@ -13,6 +13,7 @@ import type { Bytes } from "../../base/bytes.ts";
 import { AgentError, hasErrorCode, rejected, shuttingDown } from "../../base/errors/errors.ts";
 import type { Cancel } from "../../base/types/cancel.ts";
 import type { Millis } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type {
   BlockingOptions,
   CachedResult,
@@ -44,7 +45,6 @@ import type { TokenWithRolesAndPolicies } from "../../state/catalog/model/acl-re
 import type { Command, CommandResult } from "../../state/catalog/model/commands.ts";
 import type { FilterAndSortOptions, Query, QueryKind, QueryOf, QueryResults } from "../../state/catalog/model/queries.ts";
 import type { SessionRecord } from "../../state/catalog/model/records.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import { newestTestedConsul } from "../../version.ts";
 import type { ServerCalls } from "./calls.ts";
 import { CoalescedReads } from "./coalesced-reads.ts";

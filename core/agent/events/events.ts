@@ -15,6 +15,7 @@
 
 import type { Bytes } from "../../base/bytes.ts";
 import { messageOf, rejected } from "../../base/errors/errors.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import { Malformed } from "../../formats/codec/msgpack.ts";
 import { compileRegex, type LinearRegex } from "../../formats/go/regexp.ts";
 import { type EventsApi, type EventToFire, remoteExecEvent, type UserEvent } from "../../interfaces/api/events.ts";
@@ -24,7 +25,6 @@ import { WorkQueue } from "../../scheduling/limits/scheduler.ts";
 import { userEventFilterBudget } from "../../scheduling/limits/step-budget.ts";
 import type { Steps } from "../../scheduling/limits/steps.ts";
 import { eventFilterLengthMax } from "../../scheduling/limits/work-limits.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import { decodeUserEvent, encodeUserEvent, userEventVersion } from "./payload.ts";
 
 export interface EventsOptions {

@@ -10,6 +10,7 @@
 
 import { messageOf } from "../../base/errors/errors.ts";
 import type { EpochMillis, LogIndex, Millis, NodeId, Term } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { ClusterHealth, ServerHealth } from "../../interfaces/api/autopilot.ts";
 import type { Member } from "../../interfaces/api/cluster.ts";
 import type { RaftStats } from "../../interfaces/endpoints/status.ts";
@@ -18,7 +19,6 @@ import type { RaftServer } from "../../protocols/raft/messages.ts";
 import { majority } from "../../protocols/raft/quorum.ts";
 import type { Catalog } from "../../state/catalog/catalog.ts";
 import type { AutopilotSettings } from "../../state/catalog/model/records.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import { serverOf } from "../members/servers.ts";
 import { heartbeatIntervalMax, settingsOf } from "./autopilot.ts";
 import type { NodeIdentityGuard } from "./identities.ts";

@@ -10,6 +10,7 @@
 
 import { foldCase, sameName } from "../../base/text/names.ts";
 import type { NodeId } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import { formatIp, parseIp } from "../../formats/go/ip.ts";
 import type { Member } from "../../interfaces/api/cluster.ts";
 import { type Address, type Clock, formatAddress, parseAddress } from "../../ports/mod.ts";
@@ -18,7 +19,6 @@ import type { Catalog } from "../../state/catalog/catalog.ts";
 import { serfHealth } from "../../state/catalog/model/check-ids.ts";
 import type { Command, RegisterCommand } from "../../state/catalog/model/commands.ts";
 import { type NodeRecord, networkSegmentMetaKey } from "../../state/catalog/model/records.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import { nameKey, serverKey } from "../members/index-keys.ts";
 import type { Members } from "../members/members.ts";
 import { hasReplicaTag, serverOf } from "../members/servers.ts";

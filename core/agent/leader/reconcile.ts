@@ -20,6 +20,7 @@ import { foldCase } from "../../base/text/names.ts";
 import type { LogIndex, Millis } from "../../base/types/ids.ts";
 import { memberNotReconciled } from "../../base/warnings/servers.ts";
 import type { WarningSink } from "../../base/warnings/warnings.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import { omit } from "../../formats/schema/table.ts";
 import type { Member } from "../../interfaces/api/cluster.ts";
 import type { Clock, Logger, Metrics, Sample, Timer } from "../../ports/mod.ts";
@@ -33,7 +34,6 @@ import {
   networkSegmentMetaKey,
   type ServiceFields,
 } from "../../state/catalog/model/records.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import { nameKey, nodeIdKey } from "../members/index-keys.ts";
 import type { Members } from "../members/members.ts";
 import { hasReplicaTag, isConsulAgentRole } from "../members/servers.ts";

@@ -13,6 +13,8 @@ import type { Cancel } from "../../base/types/cancel.ts";
 import type { EpochMillis, LogIndex, Millis } from "../../base/types/ids.ts";
 import { replicationFailing } from "../../base/warnings/servers.ts";
 import type { WarningSink } from "../../base/warnings/warnings.ts";
+import { isPrimaryDatacenter } from "../../config/acl.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { AgentTokensApi } from "../../interfaces/api/acl.ts";
 import type { ReadOptions, StoreApi } from "../../interfaces/api/store.ts";
 import { pause } from "../../ports/clock.ts";
@@ -22,8 +24,6 @@ import { Turns } from "../../scheduling/limits/turns.ts";
 import { CancelSource } from "../../scheduling/time/cancel-source.ts";
 import type { Command, CommandResult } from "../../state/catalog/model/commands.ts";
 import type { Query, QueryKind } from "../../state/catalog/model/queries.ts";
-import { isPrimaryDatacenter } from "../../state/config/acl.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import type { LeaderRaft } from "./leader-raft.ts";
 
 /** The options of all reads at the primary datacenter. */

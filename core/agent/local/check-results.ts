@@ -2,13 +2,13 @@
 
 import { checkCannotRun } from "../../base/warnings/configuration.ts";
 import type { WarningSink } from "../../base/warnings/warnings.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { CheckProblem } from "../../interfaces/plugin/check-types.ts";
 import type { Clock, Random, Timer } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
 import type { Logger } from "../../ports/telemetry.ts";
 import type { CheckFields } from "../../state/catalog/model/records.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
-import type { CheckDefinition } from "../../state/config/definitions/definitions.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
 import type { PersistedTtlState } from "./file-formats.ts";
 import type { GroupCommit } from "./group-commit.ts";

@@ -2,11 +2,11 @@
 
 import { AgentError, messageOf, rejected } from "../../base/errors/errors.ts";
 import { NameMap, sameName } from "../../base/text/names.ts";
+import { allChecksOf, type CheckDefinition } from "../../config/definitions/definitions.ts";
+import { sidecarName } from "../../config/definitions/sidecar.ts";
+import { validateCheckType } from "../../config/definitions/validate.ts";
 import type { LocalService } from "../../interfaces/api/local.ts";
 import type { CheckProblem } from "../../interfaces/plugin/check-types.ts";
-import { allChecksOf, type CheckDefinition } from "../../state/config/definitions/definitions.ts";
-import { sidecarName } from "../../state/config/definitions/sidecar.ts";
-import { validateCheckType } from "../../state/config/definitions/validate.ts";
 import { type Acceptance, type AcceptanceOptions, type AcceptedService, idOf } from "./acceptance.ts";
 import { pluginChecksInFiles, type SidecarPortUsage } from "./definition.ts";
 import type { DisplacedCheck } from "./displaced-checks.ts";

@@ -9,12 +9,12 @@
 import { AgentError, messageOf } from "../../base/errors/errors.ts";
 import type { Millis } from "../../base/types/ids.ts";
 import type { WarningSink } from "../../base/warnings/warnings.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { AgentTokensApi } from "../../interfaces/api/acl.ts";
 import type { ClusterApi } from "../../interfaces/api/cluster.ts";
 import type { StoreApi } from "../../interfaces/api/store.ts";
 import type { Clock, Logger, Random, Timer } from "../../ports/mod.ts";
 import { randomBetween } from "../../ports/random.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import { reportAgentTokenAccepted, reportAgentTokenDenied } from "./token-warnings.ts";
 
 const intervalMin: Millis = 15_000;

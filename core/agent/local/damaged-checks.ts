@@ -8,9 +8,9 @@
 
 import { registrationNotLoaded } from "../../base/warnings/configuration.ts";
 import type { WarningSink } from "../../base/warnings/warnings.ts";
+import { defaultCheckId } from "../../config/definitions/definitions.ts";
 import { serviceMaintenanceId } from "../../state/catalog/model/check-ids.ts";
 import type { CheckFields } from "../../state/catalog/model/records.ts";
-import { defaultCheckId } from "../../state/config/definitions/definitions.ts";
 import type { GroupCommit } from "./group-commit.ts";
 import type { LocalState } from "./local.ts";
 import type { LocalPersistence } from "./persisted.ts";

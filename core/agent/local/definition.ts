@@ -6,6 +6,10 @@
 import { type AgentError, rejected } from "../../base/errors/errors.ts";
 import { sameName } from "../../base/text/names.ts";
 import type { JsonObject } from "../../base/types/json.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import { reportedCheckType } from "../../config/definitions/check-kind.ts";
+import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../../config/definitions/definitions.ts";
+import { sidecarOf } from "../../config/definitions/sidecar.ts";
 import { formatDuration } from "../../formats/go/duration.ts";
 import { ipFamilyOf } from "../../formats/go/ip.ts";
 import { omit } from "../../formats/schema/table.ts";
@@ -13,10 +17,6 @@ import type { LocalService } from "../../interfaces/api/local.ts";
 import { defaultPort } from "../../state/catalog/model/ports.ts";
 import { serviceColumns } from "../../state/catalog/model/record-tables.ts";
 import type { CheckFields, ServiceAddress, ServiceFields } from "../../state/catalog/model/records.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
-import { reportedCheckType } from "../../state/config/definitions/check-kind.ts";
-import { type CheckDefinition, checkIdsOf, type ServiceDefinition } from "../../state/config/definitions/definitions.ts";
-import { sidecarOf } from "../../state/config/definitions/sidecar.ts";
 
 /** The properties that a record takes from its definition. The token is not among them. */
 type SharedKey = Exclude<keyof ServiceFields, "service" | "ports">;

@@ -6,9 +6,10 @@
  *
  * The former owner then gets a critical check in exchange. Otherwise it would be listed as healthy.
  */
+
+import { checkDefinition } from "../../config/definitions/defaults.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { describeCheckOwner } from "../../state/catalog/model/check-ids.ts";
-import { checkDefinition } from "../../state/config/definitions/defaults.ts";
-import type { CheckDefinition } from "../../state/config/definitions/definitions.ts";
 
 export type DisplacedCheck = Pick<CheckDefinition, "id" | "serviceId" | "token">;
 

@@ -6,6 +6,9 @@
 import { isObject, withoutEmpty } from "../../base/objects/json.ts";
 import type { EpochMillis } from "../../base/types/ids.ts";
 import type { Json, JsonObject } from "../../base/types/json.ts";
+import { checkDefinition, serviceDefinition } from "../../config/definitions/defaults.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
+import { checkDefinitionTable } from "../../config/definitions/tables.ts";
 import { Fields } from "../../formats/codec/fields.ts";
 import { decode, type Encodable, encode, Malformed, type TextOrValue, type Value } from "../../formats/codec/msgpack.ts";
 import { mapFields, shapeVariant } from "../../formats/schema/table.ts";
@@ -21,9 +24,6 @@ import {
 import { recordKind, recordKinds, unknownFields } from "../../interfaces/endpoints/wire/unknown-fields.ts";
 import { msgpackValueToJson } from "../../interfaces/endpoints/wire/values.ts";
 import type { CheckRecord } from "../../state/catalog/model/records.ts";
-import { checkDefinition, serviceDefinition } from "../../state/config/definitions/defaults.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../state/config/definitions/definitions.ts";
-import { checkDefinitionTable } from "../../state/config/definitions/tables.ts";
 import type { ServiceConfig } from "../../state/connect/service-config.ts";
 import { serviceFields } from "./definition.ts";
 

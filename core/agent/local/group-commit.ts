@@ -17,10 +17,10 @@
 
 import { AgentError, messageOf } from "../../base/errors/errors.ts";
 import type { EpochMillis, Millis } from "../../base/types/ids.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { mapConcurrently } from "../../scheduling/time/map-concurrently.ts";
 import type { CheckRecord } from "../../state/catalog/model/records.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../state/config/definitions/definitions.ts";
 import { checkKey, serviceKey } from "./local.ts";
 import type { LocalPersistence } from "./persisted.ts";
 

@@ -1,7 +1,8 @@
 /** The critical checks that put this node or one of its services into maintenance mode. */
+
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import { nodeMaintenanceId, serviceMaintenanceId } from "../../state/catalog/model/check-ids.ts";
 import type { CheckFields } from "../../state/catalog/model/records.ts";
-import type { CheckDefinition } from "../../state/config/definitions/definitions.ts";
 
 const nodeMaintenanceReason = "Maintenance mode is enabled for this node, but no reason was provided. This is a default message.";
 const serviceMaintenanceReason =

@@ -15,12 +15,12 @@ import type { EpochMillis } from "../../base/types/ids.ts";
 import type { Json, JsonObject } from "../../base/types/json.ts";
 import { registrationNotLoaded } from "../../base/warnings/configuration.ts";
 import type { WarningSink } from "../../base/warnings/warnings.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
 import { crc32 } from "../../formats/codec/checksums.ts";
 import { Malformed } from "../../formats/codec/msgpack.ts";
 import type { Clock, Crypto, FileStore, Logger } from "../../ports/mod.ts";
 import { Turns } from "../../scheduling/limits/turns.ts";
 import type { CheckRecord } from "../../state/catalog/model/records.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../state/config/definitions/definitions.ts";
 import {
   checkFileJson,
   type PersistedItem,

@@ -1,9 +1,9 @@
 /** Restores the registrations of earlier runs from the data directory, when the agent starts. */
 
 import { sameName } from "../../base/text/names.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
 import type { LocalService } from "../../interfaces/api/local.ts";
 import type { Logger } from "../../ports/telemetry.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../state/config/definitions/definitions.ts";
 import type { PluginCheckTypes } from "../checks/plugin-types.ts";
 import type { ConfigFiles, Obsolete } from "./config-files.ts";
 import { serviceFields } from "./definition.ts";

@@ -13,6 +13,10 @@ import { badRequest, rejected } from "../../base/errors/errors.ts";
 import { deepEqual } from "../../base/objects/deep-equal.ts";
 import { NameMap, sameName } from "../../base/text/names.ts";
 import { redactUrls } from "../../base/text/redact-url.ts";
+import { allChecksOf, type CheckDefinition, type ServiceDefinition } from "../../config/definitions/definitions.ts";
+import { sidecarName } from "../../config/definitions/sidecar.ts";
+import { validateCheckDefinition, validateServiceDefinition } from "../../config/definitions/validate.ts";
+import { requireWritable } from "../../config/snapshot-copy.ts";
 import {
   type CheckRunReport,
   type LocalApi,
@@ -29,10 +33,6 @@ import {
 } from "../../state/catalog/model/check-ids.ts";
 import type { CheckFields } from "../../state/catalog/model/records.ts";
 import { sizeOf } from "../../state/catalog/model/size.ts";
-import { allChecksOf, type CheckDefinition, type ServiceDefinition } from "../../state/config/definitions/definitions.ts";
-import { sidecarName } from "../../state/config/definitions/sidecar.ts";
-import { validateCheckDefinition, validateServiceDefinition } from "../../state/config/definitions/validate.ts";
-import { requireWritable } from "../../state/config/snapshot-copy.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
 import { truncateOutput } from "../checks/output.ts";
 import { Acceptance, type AcceptanceOptions, type AcceptedService, idOf } from "./acceptance.ts";

@@ -6,13 +6,13 @@
 import { messageOf, rejected } from "../../base/errors/errors.ts";
 import { sameName } from "../../base/text/names.ts";
 import { checkCannotRun } from "../../base/warnings/configuration.ts";
+import { checkKind } from "../../config/definitions/check-kind.ts";
+import { checkDefinition } from "../../config/definitions/defaults.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
+import { sidecarName } from "../../config/definitions/sidecar.ts";
 import type { LocalCheck } from "../../interfaces/api/local.ts";
 import { serviceMaintenanceId } from "../../state/catalog/model/check-ids.ts";
 import type { CheckFields, CheckRecord } from "../../state/catalog/model/records.ts";
-import { checkKind } from "../../state/config/definitions/check-kind.ts";
-import { checkDefinition } from "../../state/config/definitions/defaults.ts";
-import type { CheckDefinition } from "../../state/config/definitions/definitions.ts";
-import { sidecarName } from "../../state/config/definitions/sidecar.ts";
 import type { ChecksDriver } from "../checks/driver.ts";
 import type { AcceptedService } from "./acceptance.ts";
 import { CheckResults, type CheckResultsOptions } from "./check-results.ts";

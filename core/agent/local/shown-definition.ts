@@ -2,8 +2,8 @@
 
 import { unreachable } from "../../base/errors/errors.ts";
 import { redactUrl } from "../../base/text/redact-url.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { CheckRunReport } from "../../interfaces/api/local.ts";
-import type { CheckDefinition } from "../../state/config/definitions/definitions.ts";
 import { type CheckPlan, planCheck } from "../checks/plan.ts";
 
 /** `definition` is undefined for a check that nothing triggers, such as that of maintenance. */

@@ -11,13 +11,13 @@
 import { messageOf, rejected } from "../../base/errors/errors.ts";
 import { deepEqual } from "../../base/objects/deep-equal.ts";
 import type { Millis } from "../../base/types/ids.ts";
+import { isAutoJoinEntry, parseAutoJoinEntry } from "../../config/discovery-text.ts";
 import type { InternalClusterApi } from "../../interfaces/api/cluster.ts";
 import type { AutoJoinResult, AutoJoinSource, AutoJoinSourceFactory } from "../../interfaces/api/discovery.ts";
 import { pause } from "../../ports/clock.ts";
 import { type Clock, formatAddress, type Logger, type Random, shuffle } from "../../ports/mod.ts";
 import { Backoff } from "../../scheduling/limits/backoff.ts";
 import { CancelSource } from "../../scheduling/time/cancel-source.ts";
-import { isAutoJoinEntry, parseAutoJoinEntry } from "../../state/config/discovery-text.ts";
 
 type PoolKind = "lan" | "wan";
 

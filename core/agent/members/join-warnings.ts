@@ -12,10 +12,10 @@ import {
   wrongDatacenter,
 } from "../../base/warnings/network.ts";
 import type { WarningType } from "../../base/warnings/warnings.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { AutoJoinResult } from "../../interfaces/api/discovery.ts";
 import { parseAddress } from "../../ports/net.ts";
 import { decryptFailedMessage } from "../../protocols/swim/packets.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 
 const typesByText: readonly (readonly [string, WarningType])[] = [
   [decryptFailedMessage, gossipKeyMismatch],

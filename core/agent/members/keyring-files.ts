@@ -18,10 +18,10 @@ import { type Bytes, equalBytes, fileText, fromBase64, utf8 } from "../../base/b
 import { AgentError, messageOf } from "../../base/errors/errors.ts";
 import { encryptOutdated } from "../../base/warnings/configuration.ts";
 import type { Problem } from "../../base/warnings/group.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import { parseJsonFile } from "../../formats/go/json.ts";
 import type { FileStore, Logger } from "../../ports/mod.ts";
 import { Keyring, keysMax } from "../../protocols/swim/keyring.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 
 /** The keys of one pool, and the function that stores changes. */
 export interface PoolKeys {

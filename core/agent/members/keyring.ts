@@ -13,12 +13,12 @@
 
 import { fromBase64 } from "../../base/bytes.ts";
 import { AgentError, messageOf, rejected } from "../../base/errors/errors.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { AclApi } from "../../interfaces/api/acl.ts";
 import type { KeyringApi, KeyringRequest, KeyringResponse } from "../../interfaces/api/keyring.ts";
 import { tokenForRemote } from "../../interfaces/operations/remote-datacenter.ts";
 import type { KeySummary } from "../../protocols/serf/keys.ts";
 import type { Pool } from "../../protocols/serf/pool.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import type { Members } from "./members.ts";
 
 export interface KeyringOptions {

@@ -21,6 +21,7 @@ import type { Coordinate } from "../../base/types/coordinate.ts";
 import type { NodeId } from "../../base/types/ids.ts";
 import type { StringMap } from "../../base/types/json.ts";
 import type { Problem } from "../../base/warnings/group.ts";
+import type { AgentConfig, ListenAddress } from "../../config/config.ts";
 import { formatMultiError } from "../../formats/go/text.ts";
 import {
   emptyFailureDetectorReport,
@@ -32,7 +33,6 @@ import { type Address, type FileStore, formatAddress, type Logger, type Runtime,
 import type { CallOutcome } from "../../protocols/serf/calls.ts";
 import type { MemberEventKind } from "../../protocols/serf/members.ts";
 import type { Pool, PoolEvent, PoolOptions } from "../../protocols/serf/pool.ts";
-import type { AgentConfig, ListenAddress } from "../../state/config/config.ts";
 import { FloodJoin } from "./flood-join.ts";
 import { indexKeysOf, serverKey } from "./index-keys.ts";
 import { type Keyrings, openKeyrings } from "./keyring-files.ts";

@@ -5,10 +5,10 @@
 
 import { AgentError } from "../../base/errors/errors.ts";
 import type { StringMap } from "../../base/types/json.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { FileStore, Logger, Runtime } from "../../ports/mod.ts";
 import { createPool, type Pool, type PoolEvent, type PoolOptions } from "../../protocols/serf/pool.ts";
 import { lanSnapshotFile } from "../../protocols/serf/snapshot.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import { indexKeysOf } from "./index-keys.ts";
 import { type PoolKeys, poolEncryption } from "./keyring-files.ts";
 import { cidrAndReconnectConfig, lanRejectReason, wanRejectReason } from "./servers.ts";

@@ -22,12 +22,12 @@
 import { AgentError, messageOf } from "../../base/errors/errors.ts";
 import type { Millis } from "../../base/types/ids.ts";
 import type { Problem } from "../../base/warnings/group.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import { isAutoJoinEntry } from "../../config/discovery-text.ts";
 import type { InternalClusterApi } from "../../interfaces/api/cluster.ts";
 import type { Clock, Logger, Timer } from "../../ports/mod.ts";
 import { Backoff } from "../../scheduling/limits/backoff.ts";
 import { mapConcurrently } from "../../scheduling/time/map-concurrently.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
-import { isAutoJoinEntry } from "../../state/config/discovery-text.ts";
 import { AddressDiscovery, type AddressDiscoveryOptions, discoveryTimeout } from "./discovery.ts";
 import { serverKey } from "./index-keys.ts";
 import { lanJoinProblems, wanJoinProblems } from "./join-warnings.ts";

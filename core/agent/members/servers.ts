@@ -1,11 +1,11 @@
 /** Recognises servers among the members of a pool, by their tags. */
 
 import type { NodeId } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import { inNetworks, parseIp } from "../../formats/go/ip.ts";
 import type { Member } from "../../interfaces/api/cluster.ts";
 import type { Address } from "../../ports/net.ts";
 import type { SerfConfig } from "../../protocols/serf/config.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 
 export interface ServerMember {
   readonly id: NodeId;

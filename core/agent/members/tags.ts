@@ -5,8 +5,8 @@
 
 import type { Coordinate } from "../../base/types/coordinate.ts";
 import type { StringMap } from "../../base/types/json.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { Member } from "../../interfaces/api/cluster.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import { proconsulVersion } from "../../version.ts";
 
 /** The coordinate of an agent that has no pool to measure in. */

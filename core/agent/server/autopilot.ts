@@ -11,12 +11,12 @@
 
 import { rejected } from "../../base/errors/errors.ts";
 import type { LogIndex } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { AutopilotApi, ClusterHealth } from "../../interfaces/api/autopilot.ts";
 import type { ReadOptions, WriteOptions } from "../../interfaces/api/store.ts";
 import { clusterHealthCall, configureAutopilotCall, getAutopilotConfigCall } from "../../interfaces/endpoints/autopilot.ts";
 import type { Catalog } from "../../state/catalog/catalog.ts";
 import type { AutopilotRecord, AutopilotSettings } from "../../state/catalog/model/records.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import type { ClientStore } from "../client/store.ts";
 import type { ClusterHealthMonitor } from "../leader/health.ts";
 import type { DatacenterRouter } from "./datacenters.ts";

@@ -6,6 +6,7 @@
  * their reads and writes are counted under the methods that a client agent would call.
  */
 
+import type { AgentConfig, TelemetryConfig } from "../../config/config.ts";
 import type { Fields } from "../../formats/codec/fields.ts";
 import type { BlockingOptions, ReadOptions, StoreApi, WriteOptions } from "../../interfaces/api/store.ts";
 import { metricPrefixRules, serverCallMetricName } from "../../interfaces/operations/metric-filter.ts";
@@ -13,7 +14,6 @@ import type { Clock, Metrics, Sample } from "../../ports/mod.ts";
 import type { RpcHandler } from "../../protocols/rpc/server.ts";
 import type { Command } from "../../state/catalog/model/commands.ts";
 import type { QueryKind } from "../../state/catalog/model/queries.ts";
-import type { AgentConfig, TelemetryConfig } from "../../state/config/config.ts";
 import { methodOfCommand, methodOfQuery } from "./request-limiter.ts";
 
 export interface ServerCallMetricsOptions {

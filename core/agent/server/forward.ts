@@ -31,6 +31,7 @@ import {
 } from "../../base/errors/errors.ts";
 import type { Cancel } from "../../base/types/cancel.ts";
 import type { Millis, NodeId } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import { formerLeaderTimeout } from "../../interfaces/api/store.ts";
 import { type Clock, pauseAwareClock, type Timer } from "../../ports/clock.ts";
 import { backoffDelay } from "../../scheduling/limits/backoff.ts";
@@ -38,7 +39,6 @@ import type { RefusalLog } from "../../scheduling/limits/refusal-log.ts";
 import { isRetryLaterError, requestLimitBackoff } from "../../scheduling/limits/request-limit-errors.ts";
 import { type Requester, turnAfterWait } from "../../scheduling/limits/scheduler.ts";
 import { delayedCancel } from "../../scheduling/time/delayed-cancel.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import type { RaftNode, WritePosition } from "./raft/raft-node.ts";
 
 /** How many requests may wait for a leader. Further ones are refused at once. */

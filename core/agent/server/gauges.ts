@@ -1,9 +1,9 @@
 /** The gauges of a server, under Consul's names. */
 
 import type { NodeId } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { Clock, Metrics } from "../../ports/mod.ts";
 import type { Catalog } from "../../state/catalog/catalog.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import type { SessionExpiry } from "../leader/sessions.ts";
 import { serverKey } from "../members/index-keys.ts";
 import type { Members } from "../members/members.ts";

@@ -20,6 +20,8 @@ import type { Bytes } from "../../base/bytes.ts";
 import { AgentError, messageOf } from "../../base/errors/errors.ts";
 import type { Millis } from "../../base/types/ids.ts";
 import type { StringMap } from "../../base/types/json.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import { forcedMigrationPath, migrationSnapshotPath, termAfterMove } from "../../config/migration.ts";
 import type { Archiver } from "../../interfaces/archive/archive.ts";
 import { type ArchiveMeta, archiveBytesMax, readArchive } from "../../interfaces/archive/format.ts";
 import { dryRunRestore, openArchive, requireRestorable, verifyArchive } from "../../interfaces/archive/verify.ts";
@@ -30,8 +32,6 @@ import { describeMemoryShortage, requirementsOf } from "../../state/capacity/req
 import { StateSize } from "../../state/capacity/state-size.ts";
 import type { Catalog } from "../../state/catalog/catalog.ts";
 import type { Command } from "../../state/catalog/model/commands.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
-import { forcedMigrationPath, migrationSnapshotPath, termAfterMove } from "../../state/config/migration.ts";
 import { serverKey } from "../members/index-keys.ts";
 import type { Members } from "../members/members.ts";
 import { serverOf } from "../members/servers.ts";

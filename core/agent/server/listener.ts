@@ -9,6 +9,7 @@
 
 import { AgentError } from "../../base/errors/errors.ts";
 import type { WarningSink } from "../../base/warnings/warnings.ts";
+import { type AgentConfig, clientConnectionLimit } from "../../config/config.ts";
 import { Fields } from "../../formats/codec/fields.ts";
 import type { AclApi } from "../../interfaces/api/acl.ts";
 import type { SnapshotApi } from "../../interfaces/api/archive.ts";
@@ -25,8 +26,7 @@ import type { Peers } from "../../protocols/peers/peers.ts";
 import { firstByte } from "../../protocols/rpc/first-byte.ts";
 import { createRpcServer, type RpcHandler, type RpcServer } from "../../protocols/rpc/server.ts";
 import { permissionsTo } from "../../state/acl/operations.ts";
-import { type AgentConfig, clientConnectionLimit } from "../../state/config/config.ts";
-import type { AgentTls } from "../../state/tls/tls.ts";
+import type { AgentTls } from "../../tls/tls.ts";
 import type { Resolver } from "../acl/resolver.ts";
 import { RpcRequestObserver } from "../requests/rpc.ts";
 import type { ServerCallMetrics } from "./call-metrics.ts";

@@ -9,11 +9,11 @@
 
 import { AgentError, noLeader } from "../../base/errors/errors.ts";
 import type { Millis, NodeId } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import { argsOf, type Call } from "../../interfaces/endpoints/dispatch/method.ts";
 import { type RaftStats, raftStatsCall } from "../../interfaces/endpoints/status.ts";
 import type { Peers } from "../../protocols/peers/peers.ts";
 import type { RpcClient } from "../../protocols/rpc/client.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import type { DiskBudget } from "./disk-budget.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
 

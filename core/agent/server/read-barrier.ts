@@ -18,13 +18,13 @@ import { cancelledError, unlessCancelled } from "../../base/errors/cancellation.
 import { AgentError, hasErrorCode, noLeader } from "../../base/errors/errors.ts";
 import { asNonNegativeInteger } from "../../base/id-checks.ts";
 import type { LogIndex, Millis } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import { behindAfter, type Consistency, outageHoldTimeout } from "../../interfaces/api/store.ts";
 import { type Clock, pauseAwareClock } from "../../ports/clock.ts";
 import { turnAfterWait } from "../../scheduling/limits/scheduler.ts";
 import { delayedCancel } from "../../scheduling/time/delayed-cancel.ts";
 import { withTimeout } from "../../scheduling/time/with-timeout.ts";
 import type { Catalog } from "../../state/catalog/catalog.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import type { CancelMode, LeaderForwarder } from "./forward.ts";
 import type { LagMonitor } from "./lag.ts";
 import type { PeerRequests } from "./peer-requests.ts";

@@ -12,6 +12,7 @@
 
 import type { Millis } from "../../base/types/ids.ts";
 import type { WarningSink } from "../../base/warnings/warnings.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import { readMethods } from "../../interfaces/endpoints/methods.ts";
 import type { Clock, Logger, Metrics } from "../../ports/mod.ts";
 import { RateLimit } from "../../scheduling/limits/rate-limit.ts";
@@ -19,7 +20,6 @@ import { RefusalLog } from "../../scheduling/limits/refusal-log.ts";
 import { requestLimitError } from "../../scheduling/limits/request-limit-errors.ts";
 import type { Command } from "../../state/catalog/model/commands.ts";
 import type { QueryKind } from "../../state/catalog/model/queries.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 
 type OperationType = "read" | "write";
 

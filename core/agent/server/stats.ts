@@ -1,9 +1,9 @@
 /** The groups that a server adds to `consul info`. Every value is a text. */
 
 import type { StringMap } from "../../base/types/json.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { ClusterApi } from "../../interfaces/api/cluster.ts";
 import type { RaftStatus } from "../../protocols/raft/status.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import type { Leader } from "../leader/leader.ts";
 import type { Members } from "../members/members.ts";
 import type { LagMonitor } from "./lag.ts";

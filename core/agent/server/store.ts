@@ -12,6 +12,8 @@ import type { Bytes } from "../../base/bytes.ts";
 import { AgentError, badRequest, noLeader, unreachable } from "../../base/errors/errors.ts";
 import type { Cancel } from "../../base/types/cancel.ts";
 import type { LogIndex, Millis, NodeId } from "../../base/types/ids.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import { requireWritable } from "../../config/snapshot-copy.ts";
 import { tryDecodeZeroCopy } from "../../formats/codec/cbor.ts";
 import {
   type BlockingOptions,
@@ -43,8 +45,6 @@ import {
   resultFromItems,
 } from "../../state/catalog/model/queries.ts";
 import type { SessionRecord } from "../../state/catalog/model/records.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
-import { requireWritable } from "../../state/config/snapshot-copy.ts";
 import type { SessionExpiry } from "../leader/sessions.ts";
 import { QueryCache, type QueryCacheOptions } from "./blocking-queries.ts";
 import { CheckOwnerGuard } from "./check-owners.ts";

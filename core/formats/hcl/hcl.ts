@@ -11,7 +11,7 @@
  *
  * If a key is given twice, lists and blocks are appended, and literals must be the same.
  * Readers of the result must accept a list with one element where they expect a single value (see
- * core/state/config/schema/decode.ts). A file that begins with "{" is parsed as JSON.
+ * core/config/schema/decode.ts). A file that begins with "{" is parsed as JSON.
  *
  * It accepts what Consul accepts, unless Consul would drop a value. The examples in
  * tests/cases/config/files.txt test that.

@@ -1,10 +1,10 @@
 /** The permissions of callers, and the tokens with which the agent itself calls. */
 
 import type { Cancel } from "../../base/types/cancel.ts";
+import type { AgentTokenKind } from "../../config/acl.ts";
 import { abortWith, CancelSource } from "../../scheduling/time/cancel-source.ts";
 import { type Caller, unrestrictedCaller } from "../../state/acl/acl.ts";
 import type { Permission } from "../../state/acl/authorizer.ts";
-import type { AgentTokenKind } from "../../state/config/acl.ts";
 
 export interface AclApi {
   /**

@@ -15,10 +15,10 @@
 
 import type { StringMap } from "../../base/types/json.ts";
 import type { Warning, WarningSink } from "../../base/warnings/warnings.ts";
+import type { AgentConfig, ListenAddress } from "../../config/config.ts";
 import type { CacheBudget } from "../../scheduling/limits/cache-budget.ts";
 import type { Change } from "../../state/catalog/model/changes.ts";
-import type { AgentConfig, ListenAddress } from "../../state/config/config.ts";
-import type { AgentTls } from "../../state/tls/tls.ts";
+import type { AgentTls } from "../../tls/tls.ts";
 import type { AclApi, AgentTokensApi } from "./acl.ts";
 import type { SnapshotApi } from "./archive.ts";
 import type { AutopilotApi } from "./autopilot.ts";

@@ -1,9 +1,9 @@
 /** Members of the cluster, joining and leaving, and the Raft peers. */
 
 import type { Coordinate } from "../../base/types/coordinate.ts";
+import type { ListenAddress } from "../../config/config.ts";
 import type { FailureDetectorReport } from "../../protocols/serf/evidence.ts";
 import type { Member } from "../../protocols/serf/member.ts";
-import type { ListenAddress } from "../../state/config/config.ts";
 import type { ReadOptions, WriteOptions } from "./store.ts";
 
 export {

@@ -2,9 +2,9 @@
 
 import { AgentError } from "../../base/errors/errors.ts";
 import type { EpochMillis, Millis } from "../../base/types/ids.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../config/definitions/definitions.ts";
 import { goQuote } from "../../formats/go/text.ts";
 import type { CheckFields, ServiceFields } from "../../state/catalog/model/records.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../state/config/definitions/definitions.ts";
 import type { AgentTokensApi } from "./acl.ts";
 
 /** Decides with which token a service or a check is sent to the catalog. */

@@ -3,6 +3,7 @@
 import { compareAsUtf8 } from "../../base/bytes.ts";
 import { rejected } from "../../base/errors/errors.ts";
 import { sameName } from "../../base/text/names.ts";
+import { catalogCheckType } from "../../config/definitions/check-kind.ts";
 import type { Fields } from "../../formats/codec/fields.ts";
 import { type Encodable, encodeListInSteps } from "../../formats/codec/msgpack.ts";
 import { shapeVariant } from "../../formats/schema/table.ts";
@@ -12,7 +13,6 @@ import type { FilterAndSortOptions, ResultItemOf } from "../../state/catalog/mod
 import { registrationShape } from "../../state/catalog/model/record-tables.ts";
 import type { CheckFields, LeaderTime, NodeRecord, ServiceRecord } from "../../state/catalog/model/records.ts";
 import { idKey, idPrefixKey } from "../../state/catalog/model/uuid.ts";
-import { catalogCheckType } from "../../state/config/definitions/check-kind.ts";
 import type { ClusterApi } from "../api/cluster.ts";
 import {
   type Call,

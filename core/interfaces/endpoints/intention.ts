@@ -4,13 +4,13 @@
  */
 
 import { rejected } from "../../base/errors/errors.ts";
+import { defaultIntentionAction } from "../../config/acl.ts";
 import { type Fields, textOf } from "../../formats/codec/fields.ts";
 import { encodeListInSteps, type Value } from "../../formats/codec/msgpack.ts";
 import type { RpcCall } from "../../protocols/rpc/server.ts";
 import type { Command, CommandResult } from "../../state/catalog/model/commands.ts";
 import { type ConnectCommandOf, type IntentionRecord, requireVisible } from "../../state/catalog/model/connect-records.ts";
 import { checkMatchNameLimit } from "../../state/catalog/query/intentions.ts";
-import { defaultIntentionAction } from "../../state/config/acl.ts";
 import type { IntentionDraft } from "../../state/connect/intention-rules.ts";
 import {
   checkSourceType,

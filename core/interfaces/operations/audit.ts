@@ -6,6 +6,7 @@ import { type AuditDetails, auditTarget, shortId } from "../../base/audit-detail
 import { unreachable } from "../../base/errors/errors.ts";
 import { sameName } from "../../base/text/names.ts";
 import type { AuditTarget } from "../../base/types/audit.ts";
+import type { AgentConfig } from "../../config/config.ts";
 import type { Catalog } from "../../state/catalog/catalog.ts";
 import {
   type Command,
@@ -19,7 +20,6 @@ import {
 import { isNamedOrTemplateQuery, type PreparedQuery } from "../../state/catalog/model/connect-records.ts";
 import type { CheckFields, ServiceFields } from "../../state/catalog/model/records.ts";
 import { validateUuid } from "../../state/catalog/model/uuid.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import type { IntentionEnds } from "../../state/connect/intentions.ts";
 import type { WriteOptions } from "../api/store.ts";
 import { routeGlobalWrite } from "./remote-datacenter.ts";

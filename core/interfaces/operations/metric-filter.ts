@@ -1,5 +1,5 @@
 /** Which metrics the block `telemetry` lets through. */
-import type { TelemetryConfig } from "../../state/config/config.ts";
+import type { TelemetryConfig } from "../../config/config.ts";
 
 /** The rules of `prefix_filter`. As in Consul, `rpc.server.call` is blocked by default. */
 export function metricPrefixRules(telemetry: TelemetryConfig): { readonly allowed: string[]; readonly blocked: string[] } {

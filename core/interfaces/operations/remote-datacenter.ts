@@ -1,8 +1,9 @@
 /** The requests that go to another datacenter, and their token. */
+
+import type { AgentConfig } from "../../config/config.ts";
 import type { Caller } from "../../state/acl/acl.ts";
 import { isUnknownTokenError } from "../../state/acl/denial.ts";
 import { type Command, isPrimaryDatacenterCommand } from "../../state/catalog/model/commands.ts";
-import type { AgentConfig } from "../../state/config/config.ts";
 import type { WriteOptions } from "../api/store.ts";
 
 /** An `AclApi`, or the resolver of a server, which takes a consistency. */

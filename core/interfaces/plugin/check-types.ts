@@ -2,8 +2,8 @@
 
 import type { Cancel } from "../../base/types/cancel.ts";
 import type { Millis } from "../../base/types/ids.ts";
+import type { CheckDefinition } from "../../config/definitions/definitions.ts";
 import type { CheckStatus } from "../../state/catalog/model/records.ts";
-import type { CheckDefinition } from "../../state/config/definitions/definitions.ts";
 import type { ExtensionPoint } from "./plugin.ts";
 
 /** The agent owns this point. It schedules the checks, and applies their thresholds. */

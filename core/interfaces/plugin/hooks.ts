@@ -3,8 +3,8 @@
  * of several plugins are combined.
  */
 
-import type { AgentConfig } from "../../state/config/config.ts";
-import type { ServiceDefinition } from "../../state/config/definitions/definitions.ts";
+import type { AgentConfig } from "../../config/config.ts";
+import type { ServiceDefinition } from "../../config/definitions/definitions.ts";
 import type { Member } from "../api/cluster.ts";
 import type { UserEvent } from "../api/events.ts";
 

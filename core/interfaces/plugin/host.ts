@@ -9,8 +9,8 @@
 import { AgentError, messageOf } from "../../base/errors/errors.ts";
 import type { Millis } from "../../base/types/ids.ts";
 import { pluginErrors, pluginFailed } from "../../base/warnings/plugins.ts";
+import type { ListenAddress } from "../../config/config.ts";
 import { type Capability, formatAddress, type Logger, type Runtime } from "../../ports/mod.ts";
-import type { ListenAddress } from "../../state/config/config.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { PluginStatus } from "../api/plugins.ts";
 import type { Hooks } from "./hooks.ts";

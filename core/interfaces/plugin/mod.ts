@@ -20,7 +20,7 @@ export {
 
 // Providers for auto-join.
 
-export { infrastructureNamePattern, parseRendezvousUrl } from "../../state/config/atlas-names.ts";
+export { infrastructureNamePattern, parseRendezvousUrl } from "../../config/atlas-names.ts";
 export {
   type DiscoveryKey,
   type DiscoveryOptions,
@@ -31,13 +31,13 @@ export {
 
 // The agent and its catalog.
 
+export type { AgentConfig } from "../../config/config.ts";
+export { checkDefinition, serviceDefinition } from "../../config/definitions/defaults.ts";
 export type { Permission } from "../../state/acl/authorizer.ts";
 export type { Change } from "../../state/catalog/model/changes.ts";
 export type { TxnOp } from "../../state/catalog/model/commands.ts";
 export type { Query } from "../../state/catalog/model/queries.ts";
 export type { ServiceFields } from "../../state/catalog/model/records.ts";
-export type { AgentConfig } from "../../state/config/config.ts";
-export { checkDefinition, serviceDefinition } from "../../state/config/definitions/defaults.ts";
 export type { AgentTokensApi } from "../api/acl.ts";
 export type { AgentApi } from "../api/agent.ts";
 export { remoteExecEvent, type UserEvent } from "../api/events.ts";

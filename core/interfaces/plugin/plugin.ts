@@ -17,11 +17,11 @@
 import type { AuditEvent } from "../../base/types/audit.ts";
 import type { Cancel } from "../../base/types/cancel.ts";
 import type { Millis } from "../../base/types/ids.ts";
+import type { ConfigSources } from "../../config/load.ts";
+import type { Settings } from "../../config/schema/decode.ts";
 import type { Capability, Runtime } from "../../ports/mod.ts";
 import type { FileStore } from "../../ports/storage.ts";
 import type { Logger, MetricListener } from "../../ports/telemetry.ts";
-import type { ConfigSources } from "../../state/config/load.ts";
-import type { Settings } from "../../state/config/schema/decode.ts";
 import type { AgentApi } from "../api/agent.ts";
 import type { AutoJoinSourceFactory } from "../api/discovery.ts";
 import type { PluginStatus } from "../api/plugins.ts";

@@ -8,7 +8,7 @@ import type { CallOutcome } from "../../protocols/serf/calls.ts";
 import type { Catalog } from "../../state/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../state/catalog/model/commands.ts";
 import type { Evaluation, Query, QueryKind, QueryOf, QueryResults } from "../../state/catalog/model/queries.ts";
-import type { AgentTls } from "../../state/tls/tls.ts";
+import type { AgentTls } from "../../tls/tls.ts";
 import type { AclApi } from "../api/acl.ts";
 import type { SnapshotApi } from "../api/archive.ts";
 import type { Member } from "../api/cluster.ts";

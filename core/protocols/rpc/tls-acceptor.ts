@@ -1,4 +1,4 @@
-/** The server port's questions to the agent's TLS (core/state/tls). */
+/** The server port's questions to the agent's TLS (core/tls). */
 import type { ByteStream, PeerCertificate, SecureStream } from "../../ports/streams.ts";
 
 export interface AcceptedConnection {

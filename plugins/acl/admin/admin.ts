@@ -15,6 +15,7 @@
 
 import { badRequest, rejected } from "../../../core/base/errors/errors.ts";
 import type { NodeId } from "../../../core/base/types/ids.ts";
+import { datacenterStoresTokens, isPrimaryDatacenter } from "../../../core/config/acl.ts";
 import type { AclApi } from "../../../core/interfaces/api/acl.ts";
 import { type BlockingOptions, type Consistency, effectiveWait } from "../../../core/interfaces/api/store.ts";
 import { tokenForRemote } from "../../../core/interfaces/operations/remote-datacenter.ts";
@@ -49,7 +50,6 @@ import type {
 } from "../../../core/state/catalog/model/acl-records.ts";
 import { validateUuid } from "../../../core/state/catalog/model/uuid.ts";
 import { topics } from "../../../core/state/catalog/tables/watch.ts";
-import { datacenterStoresTokens, isPrimaryDatacenter } from "../../../core/state/config/acl.ts";
 import type { Authenticator } from "../login/login.ts";
 import { builtInPolicies, findBySecret, findRecord, newManagementToken } from "../records.ts";
 import type { AclAdminApi, AclRequest, AclRequestOf, AclRequestOptions, AclResultsByRequestKind } from "../requests.ts";

@@ -1,6 +1,7 @@
 /** Turns drafts into the records that are stored. Throws `rejected` with Consul's texts. */
 
 import { rejected } from "../../../core/base/errors/errors.ts";
+import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
 import { formatDuration } from "../../../core/formats/go/duration.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
 import { type AgentConfig, inTurns, unreachable, uuid } from "../../../core/interfaces/plugin/mod.ts";
@@ -10,7 +11,6 @@ import { checkNewRules } from "../../../core/state/acl/rules.ts";
 import type { AclRecordInput } from "../../../core/state/acl/structs.ts";
 import type { TaggedAclRecord, UnindexedAclRecord } from "../../../core/state/catalog/model/acl-records.ts";
 import { validateUuid } from "../../../core/state/catalog/model/uuid.ts";
-import { isPrimaryDatacenter } from "../../../core/state/config/acl.ts";
 import { withContentHash } from "../../shared/acl-tokens.ts";
 import type { Authenticator } from "../login/login.ts";
 import { type AclRecordDependencies, builtInPolicies, findRecord } from "../records.ts";

@@ -4,13 +4,13 @@
 
 import { CallerFactory, hasExpired } from "../../../core/agent/acl/callers.ts";
 import type { NodeId } from "../../../core/base/types/ids.ts";
+import { datacenterStoresTokens } from "../../../core/config/acl.ts";
 import type { AclApi } from "../../../core/interfaces/api/acl.ts";
 import { type AgentConfig, AgentError, inTurns, type Millis, unreachable } from "../../../core/interfaces/plugin/mod.ts";
 import type { ServerContext } from "../../../core/interfaces/plugin/rpc.ts";
 import { anonymousToken, type Caller } from "../../../core/state/acl/acl.ts";
 import type { TokenRecord } from "../../../core/state/catalog/model/acl-records.ts";
 import { validateUuid } from "../../../core/state/catalog/model/uuid.ts";
-import { datacenterStoresTokens } from "../../../core/state/config/acl.ts";
 import { type PolicySuggestion, unknownAccessorMessage } from "../authorization.ts";
 import { AclExplainer } from "../explain.ts";
 import { type AclRecordDependencies, findRecord } from "../records.ts";

@@ -1,12 +1,12 @@
 /** The leader writes the built-in records of ACLs, and deletes the tokens that have expired. */
 
 import { hasExpired } from "../../../core/agent/acl/callers.ts";
+import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
 import { type AgentConfig, type Logger, type Millis, messageOf, type Timer } from "../../../core/interfaces/plugin/mod.ts";
 import type { ServerContext } from "../../../core/interfaces/plugin/rpc.ts";
 import { anonymousToken } from "../../../core/state/acl/acl.ts";
 import type { Catalog } from "../../../core/state/catalog/catalog.ts";
 import { topics, type Unwatch } from "../../../core/state/catalog/tables/watch.ts";
-import { isPrimaryDatacenter } from "../../../core/state/config/acl.ts";
 import { newToken, withContentHash } from "../../shared/acl-tokens.ts";
 import { type AclRecordDependencies, builtInPolicies, findBySecret, findRecord, newManagementToken } from "../records.ts";
 import { initialTokenDescription, isSecretRevoked, revokeConfiguredSecrets } from "../revocation.ts";

@@ -19,6 +19,7 @@ import {
   writeReplicatedRecords,
 } from "../../../core/agent/leader/replication.ts";
 import type { LogIndex } from "../../../core/base/types/ids.ts";
+import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
 import type { ReadOptions } from "../../../core/interfaces/api/store.ts";
 import { aclBatchReadCall } from "../../../core/interfaces/endpoints/acl-reads.ts";
 import type { Call } from "../../../core/interfaces/endpoints/dispatch/method.ts";
@@ -34,7 +35,6 @@ import type {
   TaggedAclRecord,
   TokenRecord,
 } from "../../../core/state/catalog/model/acl-records.ts";
-import { isPrimaryDatacenter } from "../../../core/state/config/acl.ts";
 import { type AclRecordDependencies, findByName, findRecord } from "../records.ts";
 import { revokeConfiguredSecrets } from "../revocation.ts";
 import { storesTokenNames } from "../token-names.ts";

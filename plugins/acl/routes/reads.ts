@@ -1,5 +1,6 @@
 /** Reads the records of ACLs: one, a list, or a token with all that it links to. */
 
+import { datacenterStoresTokens } from "../../../core/config/acl.ts";
 import { requireAtMostOneTokenFilter } from "../../../core/interfaces/endpoints/acl-reads.ts";
 import { readCacheKey } from "../../../core/interfaces/operations/read-key.ts";
 import {
@@ -10,7 +11,6 @@ import {
   type TokenRecord,
 } from "../../../core/state/catalog/model/acl-records.ts";
 import type { QueryOf } from "../../../core/state/catalog/model/queries.ts";
-import { datacenterStoresTokens } from "../../../core/state/config/acl.ts";
 import { type ApiContext, nonBlockingOptions, serveShared } from "../../http/context.ts";
 import { isPretty, type ReadParameters, readParameters } from "../../http/query.ts";
 import { jsonBody, jsonReply, textReply } from "../../http/reply.ts";

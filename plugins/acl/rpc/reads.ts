@@ -2,6 +2,7 @@
 
 import { rejected } from "../../../core/base/errors/errors.ts";
 import type { LogIndex } from "../../../core/base/types/ids.ts";
+import { datacenterStoresTokens } from "../../../core/config/acl.ts";
 import { Fields } from "../../../core/formats/codec/fields.ts";
 import { encodeListInSteps } from "../../../core/formats/codec/msgpack.ts";
 import { aclReadMethods, type BatchReadableAclTable } from "../../../core/interfaces/endpoints/acl-reads.ts";
@@ -15,7 +16,6 @@ import type { RpcHandler } from "../../../core/protocols/rpc/server.ts";
 import { permissionDeniedError, unknownTokenError } from "../../../core/state/acl/denial.ts";
 import { hiddenSecret } from "../../../core/state/acl/secrets.ts";
 import type { AclListQueryKind, AclRecordByTable } from "../../../core/state/catalog/model/acl-records.ts";
-import { datacenterStoresTokens } from "../../../core/state/config/acl.ts";
 import { encodeExpansion, expandToken } from "../expansion.ts";
 import type { AclAdminApi, TokenGrantsResolver } from "../requests.ts";
 

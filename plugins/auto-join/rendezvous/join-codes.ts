@@ -5,6 +5,7 @@
 
 import type { EpochMillis } from "../../../core/base/types/ids.ts";
 import type { JsonObject } from "../../../core/base/types/json.ts";
+import { infrastructureNamePattern } from "../../../core/config/atlas-names.ts";
 import type { WebCrypto } from "../../../core/ports/web-crypto.ts";
 import {
   type JoinCodeRecord,
@@ -16,7 +17,6 @@ import {
   validateJoinCodeLimits,
   withJoinCodeUseCounted,
 } from "../../../core/state/catalog/model/join-code-records.ts";
-import { infrastructureNamePattern } from "../../../core/state/config/atlas-names.ts";
 import { openRequest, type RedeemResponse, redeemPath, type VerifiedRedeemRequest } from "../../shared/join-code-exchange.ts";
 import type { App, RouteDependencies } from "./parts.ts";
 import { bodyOf, httpException, textField } from "./request.ts";

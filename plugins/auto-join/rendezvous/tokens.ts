@@ -1,7 +1,7 @@
 /** A token is `ID.SECRET`, and opens one infrastructure. Logs and lists show the ID. */
 
 import type { EpochMillis } from "../../../core/base/types/ids.ts";
-import { infrastructureNamePattern } from "../../../core/state/config/atlas-names.ts";
+import { infrastructureNamePattern } from "../../../core/config/atlas-names.ts";
 import type { App, RouteDependencies } from "./parts.ts";
 import { bodyOf, httpException, textField } from "./request.ts";
 import { hashOf, matchesHash, randomHex } from "./secrets.ts";

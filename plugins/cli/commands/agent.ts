@@ -3,7 +3,7 @@
  */
 
 import { AgentError, unreachable } from "../../../core/base/errors/errors.ts";
-import { AGENT_FLAGS, type AgentFlag } from "../../../core/state/config/flags.ts";
+import { AGENT_FLAGS, type AgentFlag } from "../../../core/config/flags.ts";
 import { type Call, CommandError, defineCommand } from "../command.ts";
 import type { Flag, Flags } from "../flags.ts";
 

@@ -3,9 +3,9 @@
 import { messageOf } from "../../../core/base/errors/errors.ts";
 import { sameName } from "../../../core/base/text/names.ts";
 import type { Cancel } from "../../../core/base/types/cancel.ts";
+import { invalidLogLevelMessage, parseLogLevel } from "../../../core/config/log-level.ts";
 import { formatAddress } from "../../../core/ports/net.ts";
 import { CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
-import { invalidLogLevelMessage, parseLogLevel } from "../../../core/state/config/log-level.ts";
 import type { AgentHttpTransport } from "../../../core/state/connect/mesh/link.ts";
 import { openApi } from "../api/api.ts";
 import { clientAndServerFlags } from "../client-flags.ts";

@@ -1,7 +1,7 @@
 /** `consul discover`: prints the addresses that a provider finds, or its help. */
 
+import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
 import type { DiscoveryKey, InternalDiscoveryProvider } from "../../../core/interfaces/plugin/discovery.ts";
-import { isAutoJoinEntry } from "../../../core/state/config/discovery-text.ts";
 import { defineCommand, orFail, printLine } from "../command.ts";
 import { joinDiscoveryArguments, loadAutoJoinProviders, pluginFlags } from "../discovery.ts";
 import { switchFlag } from "../flags.ts";

@@ -1,7 +1,7 @@
 /** `consul join`: makes the agent join the cluster of other agents. */
 
 import { messageOf } from "../../../core/base/errors/errors.ts";
-import { isAutoJoinEntry } from "../../../core/state/config/discovery-text.ts";
+import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
 import { rejectJoinCodeAsAddress } from "../../shared/join-code.ts";
 import { openApi } from "../api/api.ts";
 import { clientFlags, partitionFlags } from "../client-flags.ts";

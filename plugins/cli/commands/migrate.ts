@@ -4,6 +4,14 @@
 
 import { type Bytes, emptyBytes, utf8 } from "../../../core/base/bytes.ts";
 import { messageOf } from "../../../core/base/errors/errors.ts";
+import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
+import {
+  consulPeersInfoPhrase,
+  consulStartBlockerFile,
+  forcedMigrationPath,
+  migrationSnapshotPath,
+  termAfterMove,
+} from "../../../core/config/migration.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
 import { type ArchiveMeta, archiveBytesMax, raftMeta, readArchive } from "../../../core/interfaces/archive/format.ts";
 import {
@@ -17,14 +25,6 @@ import {
 } from "../../../core/interfaces/archive/verify.ts";
 import { requirementsOf } from "../../../core/state/capacity/requirements.ts";
 import { StateSize } from "../../../core/state/capacity/state-size.ts";
-import { isPrimaryDatacenter } from "../../../core/state/config/acl.ts";
-import {
-  consulPeersInfoPhrase,
-  consulStartBlockerFile,
-  forcedMigrationPath,
-  migrationSnapshotPath,
-  termAfterMove,
-} from "../../../core/state/config/migration.ts";
 import { type Api, openApi } from "../api/api.ts";
 import { clientAndServerFlags, clientFlags } from "../client-flags.ts";
 import { type Call, CommandError, defineCommand, orFail, printError, printLine } from "../command.ts";

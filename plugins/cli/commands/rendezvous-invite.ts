@@ -1,9 +1,9 @@
 /** `consul rendezvous invite`: makes, lists and revokes the join codes of a rendezvous server. */
 
 import { text } from "../../../core/base/bytes.ts";
+import { detectAdvertiseAddress } from "../../../core/config/addresses/addresses.ts";
+import { parseRendezvousUrl } from "../../../core/config/atlas-names.ts";
 import type { JoinCodeLimits, ListedJoinCode } from "../../../core/state/catalog/model/join-code-records.ts";
-import { detectAdvertiseAddress } from "../../../core/state/config/addresses/addresses.ts";
-import { parseRendezvousUrl } from "../../../core/state/config/atlas-names.ts";
 import { urlCharactersMax } from "../../shared/join-code.ts";
 import { createCode, sealGrantForRendezvous } from "../../shared/join-code-exchange.ts";
 import { type Call, CommandError, defineCommand } from "../command.ts";

@@ -3,11 +3,11 @@
 import { fileText, utf8 } from "../../../core/base/bytes.ts";
 import type { Millis } from "../../../core/base/types/ids.ts";
 import type { StringMap } from "../../../core/base/types/json.ts";
+import { expandIp } from "../../../core/config/addresses/addresses.ts";
 import { readCertificates, readPrivateKey } from "../../../core/formats/codec/pem.ts";
 import { inNetworks, parseNetwork, parseUnmappedIp } from "../../../core/formats/go/ip.ts";
 import { type Address, formatAddress, type HttpListener, type HttpServeOptions } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
-import { expandIp } from "../../../core/state/config/addresses/addresses.ts";
 import { type Call, CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import { listFlag, textFlag } from "../flags.ts";
 import {

@@ -1,7 +1,7 @@
 /** `consul validate`: checks configuration files as an agent would, without starting one. */
 
 import { messageOf } from "../../../core/base/errors/errors.ts";
-import { emptySources, loadConfig } from "../../../core/state/config/load.ts";
+import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { CommandError, defineCommand, orFail, printError, printLine } from "../command.ts";
 import { switchFlag, textFlag } from "../flags.ts";
 import { validateAgent } from "../validate-agent.ts";

@@ -1,12 +1,12 @@
 /** Reads a server's configuration as the agent does, and finds settings that block a migration. */
 
+import type { AgentConfig } from "../../../core/config/config.ts";
+import { sourcesFromFlags } from "../../../core/config/flags.ts";
+import { loadConfig } from "../../../core/config/load.ts";
+import type { Setting, Settings } from "../../../core/config/schema/decode.ts";
+import { keysAfterConsul18, keysUnknownToConsul } from "../../../core/config/schema/keys.ts";
 import { pluginConfigKeys } from "../../../core/interfaces/plugin/host.ts";
 import { formatAddress } from "../../../core/ports/net.ts";
-import type { AgentConfig } from "../../../core/state/config/config.ts";
-import { sourcesFromFlags } from "../../../core/state/config/flags.ts";
-import { loadConfig } from "../../../core/state/config/load.ts";
-import type { Setting, Settings } from "../../../core/state/config/schema/decode.ts";
-import { keysAfterConsul18, keysUnknownToConsul } from "../../../core/state/config/schema/keys.ts";
 import { type Call, CommandError, orFail, printError } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { listFlag, textFlag } from "../flags.ts";

@@ -12,8 +12,8 @@
 
 import { type Bytes, utf8 } from "../../../core/base/bytes.ts";
 import { messageOf } from "../../../core/base/errors/errors.ts";
+import { termAfterMove } from "../../../core/config/migration.ts";
 import type { ArchiveMeta } from "../../../core/interfaces/archive/format.ts";
-import { termAfterMove } from "../../../core/state/config/migration.ts";
 import { orFail, printError, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import {

@@ -13,8 +13,8 @@
  */
 
 import { messageOf } from "../../../core/base/errors/errors.ts";
+import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
 import type { ArchiveMeta } from "../../../core/interfaces/archive/format.ts";
-import { isPrimaryDatacenter } from "../../../core/state/config/acl.ts";
 import { CommandError, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { requireAcceptedSettings } from "./configuration.ts";

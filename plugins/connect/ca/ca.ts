@@ -11,6 +11,8 @@
  * - The record changes as a whole, and only if nobody has changed it meanwhile.
  */
 
+import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
+import { requireWritable } from "../../../core/config/snapshot-copy.ts";
 import type { AclApi } from "../../../core/interfaces/api/acl.ts";
 import type { ReadOptions, WriteOptions } from "../../../core/interfaces/api/store.ts";
 import { type Cancel, deepEqual, type Millis } from "../../../core/interfaces/plugin/mod.ts";
@@ -25,8 +27,6 @@ import { anonymousToken, type Caller } from "../../../core/state/acl/acl.ts";
 import { permissionDeniedError } from "../../../core/state/acl/denial.ts";
 import { publicCaRoots } from "../../../core/state/catalog/apply/connect-ca.ts";
 import type { CaRecord } from "../../../core/state/catalog/model/ca-records.ts";
-import { isPrimaryDatacenter } from "../../../core/state/config/acl.ts";
-import { requireWritable } from "../../../core/state/config/snapshot-copy.ts";
 import { type CaConfiguration, defaultCaConfiguration, parseCaSettings } from "../../../core/state/connect/ca-settings.ts";
 import { formatColonHex, validityForTtl } from "../../../core/state/connect/connect.ts";
 import { authorityUri, trustDomainFor } from "../../../core/state/connect/spiffe.ts";

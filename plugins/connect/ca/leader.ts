@@ -10,13 +10,13 @@ import {
   waitForPrimaryChange,
 } from "../../../core/agent/leader/replication.ts";
 import type { LogIndex } from "../../../core/base/types/ids.ts";
+import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
 import { type AgentConfig, deepEqual, type Millis, messageOf, type Timer } from "../../../core/interfaces/plugin/mod.ts";
 import type { ServerContext } from "../../../core/interfaces/plugin/rpc.ts";
 import type { LeaderRoutine } from "../../../core/interfaces/plugin/server.ts";
 import type { CertificateWithKey } from "../../../core/ports/certificates.ts";
 import type { CaFields, CaRecord, CaRoot } from "../../../core/state/catalog/model/ca-records.ts";
 import { topics } from "../../../core/state/catalog/tables/watch.ts";
-import { isPrimaryDatacenter } from "../../../core/state/config/acl.ts";
 import { type CaConfiguration, initialCaConfiguration, parseCaSettings } from "../../../core/state/connect/ca-settings.ts";
 import { formatColonHex } from "../../../core/state/connect/connect.ts";
 import type { CaProvider } from "./provider.ts";

@@ -5,6 +5,7 @@
 
 import { rejected } from "../../../core/base/errors/errors.ts";
 import { meshCaFailing } from "../../../core/base/warnings/features.ts";
+import { isPrimaryDatacenter } from "../../../core/config/acl.ts";
 import type { WarningSink } from "../../../core/interfaces/plugin/mod.ts";
 import {
   type AgentConfig,
@@ -24,7 +25,6 @@ import { publicCaRoots } from "../../../core/state/catalog/apply/connect-ca.ts";
 import type { CaFields, CaRecord } from "../../../core/state/catalog/model/ca-records.ts";
 import type { Indexed } from "../../../core/state/catalog/model/records.ts";
 import { topics } from "../../../core/state/catalog/tables/watch.ts";
-import { isPrimaryDatacenter } from "../../../core/state/config/acl.ts";
 import { type CaConfiguration, initialCaConfiguration } from "../../../core/state/connect/ca-settings.ts";
 import { type CaDependencies, newCa, reconfigureCa } from "./roots.ts";
 

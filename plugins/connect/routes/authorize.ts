@@ -4,10 +4,10 @@
  */
 
 import { rejected } from "../../../core/base/errors/errors.ts";
+import { type AclConfig, defaultIntentionAction } from "../../../core/config/acl.ts";
+import { tenancyFields } from "../../../core/config/definitions/unsupported-fields.ts";
 import { string, struct } from "../../../core/formats/go/json-decode.ts";
 import { jsonInInsertionOrder } from "../../../core/formats/go/json-write.ts";
-import { type AclConfig, defaultIntentionAction } from "../../../core/state/config/acl.ts";
-import { tenancyFields } from "../../../core/state/config/definitions/unsupported-fields.ts";
 import {
   connectionAction,
   createIntentionEnd,

@@ -1,12 +1,12 @@
 /** Intentions in the bodies of requests and replies. */
 
+import { unsupportedIntentionFields } from "../../../core/config/definitions/unsupported-fields.ts";
 import { parseLiteralJsonBody } from "../../../core/formats/go/json.ts";
 import { any, customUnmarshaler, decodeAs, int, safeInt, string } from "../../../core/formats/go/json-decode.ts";
 import { jsonReader } from "../../../core/formats/schema/read.ts";
 import { jsonWriter } from "../../../core/formats/schema/write-json.ts";
 import { AgentError, type Json } from "../../../core/interfaces/plugin/mod.ts";
 import { intentionJsonShape, intentionShape, plainDraftShape } from "../../../core/state/catalog/model/intention-shape.ts";
-import { unsupportedIntentionFields } from "../../../core/state/config/definitions/unsupported-fields.ts";
 import type { IntentionPermission as RequestPermission } from "../../../core/state/connect/config-entries.ts";
 import { decodeStruct } from "../../../core/state/connect/entry-decode.ts";
 import { l7IntentionShape } from "../../../core/state/connect/entry-schema.ts";

@@ -2,6 +2,7 @@
 
 import { compareAsUtf8 } from "../../../core/base/bytes.ts";
 import { rejected } from "../../../core/base/errors/errors.ts";
+import { defaultIntentionAction } from "../../../core/config/acl.ts";
 import { jsonInInsertionOrder, jsonObjectParts, longField } from "../../../core/formats/go/json-write.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
 import {
@@ -17,7 +18,6 @@ import { collectInSteps } from "../../../core/scheduling/limits/steps.ts";
 import type { Command, CommandResult } from "../../../core/state/catalog/model/commands.ts";
 import { type IntentionRecord, requireVisible } from "../../../core/state/catalog/model/connect-records.ts";
 import { checkMatchNameLimit } from "../../../core/state/catalog/query/intentions.ts";
-import { defaultIntentionAction } from "../../../core/state/config/acl.ts";
 import type { IntentionDraft } from "../../../core/state/connect/intention-rules.ts";
 import { type IntentionEnd, type IntentionEnds, parseEnd, sameEnds } from "../../../core/state/connect/intentions.ts";
 import { type ApiContext, serveShared } from "../../http/context.ts";

@@ -4,6 +4,8 @@
  * `jsonReader` decides which of the two wins.
  */
 
+import { checkDefinitionTable, serviceDefinitionTable } from "../../../core/config/definitions/tables.ts";
+import { unsupportedCheckFields, unsupportedServiceFields } from "../../../core/config/definitions/unsupported-fields.ts";
 import {
   allowUnknownFields,
   bool,
@@ -18,8 +20,6 @@ import {
 } from "../../../core/formats/go/json-decode.ts";
 import { shapeVariant } from "../../../core/formats/schema/table.ts";
 import { servicePortShape } from "../../../core/state/catalog/model/record-tables.ts";
-import { checkDefinitionTable, serviceDefinitionTable } from "../../../core/state/config/definitions/tables.ts";
-import { unsupportedCheckFields, unsupportedServiceFields } from "../../../core/state/config/definitions/unsupported-fields.ts";
 import { goFieldsOfShape, proxyConfigGoType, withSnakeCaseAliases } from "./go-types.ts";
 
 /** Consul decodes into structs without a name. Its errors also list their fields. */

@@ -1,9 +1,9 @@
 /** Derives the {@link GoType} that checks a request body from the table of its record. */
 
+import { unsupportedProxyFields } from "../../../core/config/definitions/unsupported-fields.ts";
 import * as go from "../../../core/formats/go/json-decode.ts";
 import { type Shape, type StructShape, snakeCase } from "../../../core/formats/schema/schema.ts";
 import { mapFields, omit } from "../../../core/formats/schema/table.ts";
-import { unsupportedProxyFields } from "../../../core/state/config/definitions/unsupported-fields.ts";
 import { proxyShape } from "../../../core/state/connect/proxy-shape.ts";
 
 /** Types for kinds of scalars. A kind without one takes any value, as durations do. */

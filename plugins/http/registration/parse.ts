@@ -2,16 +2,16 @@
 
 import { AgentError } from "../../../core/base/errors/errors.ts";
 import type { Millis } from "../../../core/base/types/ids.ts";
-import { parseDuration } from "../../../core/formats/go/duration.ts";
-import { JsonError, type LiteralJson } from "../../../core/formats/go/json.ts";
-import { type Decoded, type DecodedFields, decodeAs, type GoType } from "../../../core/formats/go/json-decode.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../../core/state/config/definitions/definitions.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
 import {
   checkDefinitionTable,
   durationFields,
   readCheckDefinition,
   readServiceDefinition,
-} from "../../../core/state/config/definitions/tables.ts";
+} from "../../../core/config/definitions/tables.ts";
+import { parseDuration } from "../../../core/formats/go/duration.ts";
+import { JsonError, type LiteralJson } from "../../../core/formats/go/json.ts";
+import { type Decoded, type DecodedFields, decodeAs, type GoType } from "../../../core/formats/go/json-decode.ts";
 import { checkDefinitionType, serviceDefinitionType } from "./go-structs.ts";
 
 /**

@@ -6,15 +6,15 @@
 
 import type { Millis } from "../../../core/base/types/ids.ts";
 import type { Json, JsonObject, StringMap } from "../../../core/base/types/json.ts";
+import { type AgentConfig, type ListenAddress, syslogFacilities } from "../../../core/config/config.ts";
+import { redactAutoJoinEntry } from "../../../core/config/discovery-text.ts";
+import type { ProtocolTls } from "../../../core/config/tls.ts";
 import { formatDuration } from "../../../core/formats/go/duration.ts";
 import type { AgentApi } from "../../../core/interfaces/api/agent.ts";
 import { metricPrefixRules } from "../../../core/interfaces/operations/metric-filter.ts";
 import { type Address, formatAddress } from "../../../core/ports/net.ts";
 import { walSegmentBytes } from "../../../core/scheduling/limits/work-limits.ts";
 import { raftMultiplierDefault } from "../../../core/scheduling/time/raft-multiplier.ts";
-import { type AgentConfig, type ListenAddress, syslogFacilities } from "../../../core/state/config/config.ts";
-import { redactAutoJoinEntry } from "../../../core/state/config/discovery-text.ts";
-import type { ProtocolTls } from "../../../core/state/config/tls.ts";
 
 /** The keys can be in any order, because they are sorted when they are written. */
 export function debugConfig(agent: AgentApi): JsonObject {

@@ -3,6 +3,9 @@
 import { utf8 } from "../../../core/base/bytes.ts";
 import { AgentError, rejected } from "../../../core/base/errors/errors.ts";
 import { foldCase } from "../../../core/base/text/names.ts";
+import type { AgentTokenKind } from "../../../core/config/acl.ts";
+import { effectiveNodeMeta } from "../../../core/config/config.ts";
+import { isAutoJoinEntry } from "../../../core/config/discovery-text.ts";
 import { string, struct } from "../../../core/formats/go/json-decode.ts";
 import {
   jsonArray,
@@ -15,9 +18,6 @@ import {
 import { goQuote } from "../../../core/formats/go/text.ts";
 import { inTurns } from "../../../core/scheduling/limits/turns.ts";
 import { serfHealth } from "../../../core/state/catalog/model/check-ids.ts";
-import type { AgentTokenKind } from "../../../core/state/config/acl.ts";
-import { effectiveNodeMeta } from "../../../core/state/config/config.ts";
-import { isAutoJoinEntry } from "../../../core/state/config/discovery-text.ts";
 import { aclFilteredHeaders, agentRead, agentWrite, callerOf } from "../access.ts";
 import { asString, readBody } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";

@@ -1,8 +1,8 @@
 /** /v1/agent/monitor: streams the agent's log. */
 
 import { emptyBytes, utf8 } from "../../../core/base/bytes.ts";
+import { parseLogLevel } from "../../../core/config/log-level.ts";
 import type { LogLevel } from "../../../core/ports/telemetry.ts";
-import { parseLogLevel } from "../../../core/state/config/log-level.ts";
 import type { ApiContext } from "../context.ts";
 import type { HttpReply, HttpRequest } from "../extension.ts";
 import { parseQueryString } from "../query-string.ts";

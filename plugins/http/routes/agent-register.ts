@@ -1,16 +1,16 @@
 /** /v1/agent/: registering services and checks with this agent, TTL updates and maintenance. */
 
 import { rejected } from "../../../core/base/errors/errors.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../../core/config/definitions/definitions.ts";
+import { sidecarOf } from "../../../core/config/definitions/sidecar.ts";
+import { tenancyFields } from "../../../core/config/definitions/unsupported-fields.ts";
+import { validateCheckDefinition, validateServiceDefinition } from "../../../core/config/definitions/validate.ts";
 import { type LiteralJson, parseLiteralJsonBody } from "../../../core/formats/go/json.ts";
 import { string, struct } from "../../../core/formats/go/json-decode.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
 import { missingServiceOfCheckError, type PermissionGuard } from "../../../core/interfaces/api/local.ts";
 import { checkTarget } from "../../../core/interfaces/operations/audit.ts";
 import type { Permission } from "../../../core/state/acl/authorizer.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../../core/state/config/definitions/definitions.ts";
-import { sidecarOf } from "../../../core/state/config/definitions/sidecar.ts";
-import { tenancyFields } from "../../../core/state/config/definitions/unsupported-fields.ts";
-import { validateCheckDefinition, validateServiceDefinition } from "../../../core/state/config/definitions/validate.ts";
 import { callerOf } from "../access.ts";
 import { asString, decodeOrBadRequest, jsonBodyBytesMax, readBody } from "../bodies.ts";
 import type { ApiContext } from "../context.ts";

@@ -2,6 +2,7 @@
 
 import { compareAsUtf8 } from "../../../core/base/bytes.ts";
 import { rejected } from "../../../core/base/errors/errors.ts";
+import { catalogCheckType } from "../../../core/config/definitions/check-kind.ts";
 import type { DecodedFields } from "../../../core/formats/go/json-decode.ts";
 import {
   flattened,
@@ -23,7 +24,6 @@ import type { QueryResults, ResultItemOf } from "../../../core/state/catalog/mod
 import { registrationShape } from "../../../core/state/catalog/model/record-tables.ts";
 import type { ServiceInstance, ServiceRecord } from "../../../core/state/catalog/model/records.ts";
 import { validateRepeatedNames } from "../../../core/state/catalog/model/validate-service.ts";
-import { catalogCheckType } from "../../../core/state/config/definitions/check-kind.ts";
 import { stringifyByShape } from "../../../core/state/connect/entry-json.ts";
 import { gatewayServiceShape } from "../../../core/state/connect/gateways.ts";
 import { validateMeshPorts } from "../../../core/state/connect/proxy-rules.ts";

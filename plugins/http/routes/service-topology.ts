@@ -7,12 +7,12 @@
 
 import { isObject } from "../../../core/base/objects/json.ts";
 import type { Json, JsonObject } from "../../../core/base/types/json.ts";
+import { defaultIntentionAction } from "../../../core/config/acl.ts";
+import type { AgentConfig } from "../../../core/config/config.ts";
 import { type JsonTextParts, jsonInInsertionOrder, jsonObjectParts, longField } from "../../../core/formats/go/json-write.ts";
 import type { ReadOptions, StoreApi } from "../../../core/interfaces/api/store.ts";
 import { rowsBetweenPauses, type Steps } from "../../../core/scheduling/limits/steps.ts";
 import type { CheckServiceNode, ServiceRecord } from "../../../core/state/catalog/model/records.ts";
-import { defaultIntentionAction } from "../../../core/state/config/acl.ts";
-import type { AgentConfig } from "../../../core/state/config/config.ts";
 import {
   createIntentionEnd,
   findDecidingIntention,

@@ -2,6 +2,7 @@
 
 import { type Bytes, emptyBytes, utf8 } from "../../../core/base/bytes.ts";
 import { AgentError, rejected } from "../../../core/base/errors/errors.ts";
+import { tenancyFields } from "../../../core/config/definitions/unsupported-fields.ts";
 import { JsonError, parseLiteralJsonBody } from "../../../core/formats/go/json.ts";
 import {
   bytes,
@@ -34,7 +35,6 @@ import {
   txnOpsMax,
 } from "../../../core/state/catalog/model/commands.ts";
 import { nodeRecordShape } from "../../../core/state/catalog/model/record-tables.ts";
-import { tenancyFields } from "../../../core/state/config/definitions/unsupported-fields.ts";
 import {
   asNumber,
   asString,

@@ -1,4 +1,4 @@
-# The meaning of each key of core/state/config/schema/definition-keys.ts, in the format of keys.yaml.
+# The meaning of each key of core/config/schema/definition-keys.ts, in the format of keys.yaml.
 
 Service definitions:
   service.name: The name under which the service is found, as in `NAME.service.consul`. It is required.

@@ -1,4 +1,4 @@
-# The meaning of each key of core/state/config/schema/keys.ts, under its heading in
+# The meaning of each key of core/config/schema/keys.ts, under its heading in
 # docs/reference/configuration.md. Keys that are separated by commas share a text. The generator
 # adds types, defaults and flags, links the names of other keys, and describes renamed keys and
 # those without effect by itself.

@@ -2,8 +2,8 @@
 import { Readable } from "node:stream";
 import { createClient } from "../../../adapters/client/mesh/mesh.ts";
 import { duration } from "../../../core/base/argument-rules.ts";
+import type { ConfigInput } from "../../../core/config/input.ts";
 import { parseDuration } from "../../../core/formats/go/duration.ts";
-import type { ConfigInput } from "../../../core/state/config/input.ts";
 import { createAgent } from "../../support/embedded.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { waitLimit } from "../../support/wait-limit.ts";

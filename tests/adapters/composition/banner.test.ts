@@ -1,7 +1,7 @@
 import { banner } from "../../../adapters/composition/banner.ts";
-import { emptySources, loadConfig } from "../../../core/state/config/load.ts";
+import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { proconsulVersion } from "../../../core/version.ts";
-import { configHost } from "../../core/state/config/host.ts";
+import { configHost } from "../../core/config/host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 async function rowOf(name: string, settings: string): Promise<string | undefined> {

@@ -1,6 +1,6 @@
-import { checkDefinition } from "../../../core/state/config/definitions/defaults.ts";
-import { parseCheck, parseService } from "../../../core/state/config/definitions-from-code.ts";
-import type { ServiceDefinitionInput } from "../../../core/state/config/input-keys.ts";
+import { checkDefinition } from "../../../core/config/definitions/defaults.ts";
+import { parseCheck, parseService } from "../../../core/config/definitions-from-code.ts";
+import type { ServiceDefinitionInput } from "../../../core/config/input-keys.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 
 const http = "http://127.0.0.1/health";

@@ -4,9 +4,9 @@ import { preparePlugins } from "../../../adapters/composition/user-plugins.ts";
 import { readConfigToValidate, validatePlugins } from "../../../adapters/composition/validate-plugins.ts";
 import type { Plugin } from "../../../adapters/plugin-host/mod.ts";
 import { createRuntime } from "../../../adapters/runtimes/node/runtime.ts";
+import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import type { AnyPlugin } from "../../../core/interfaces/plugin/host.ts";
 import type { Logger } from "../../../core/ports/mod.ts";
-import { emptySources, loadConfig } from "../../../core/state/config/load.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { pluginFiles } from "../../support/plugin-files.ts";
 

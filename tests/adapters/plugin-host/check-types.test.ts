@@ -3,9 +3,9 @@ import { addCheckType, type CheckType } from "../../../adapters/plugin-host/exte
 import type { PluginScope } from "../../../adapters/plugin-host/support/scope.ts";
 import { StatusTracker } from "../../../adapters/plugin-host/support/status.ts";
 import { PluginCheckTypes } from "../../../core/agent/checks/plugin-types.ts";
+import { checkDefinition } from "../../../core/config/definitions/defaults.ts";
 import { checkTypes, type InternalCheckType } from "../../../core/interfaces/plugin/check-types.ts";
 import { CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
-import { checkDefinition } from "../../../core/state/config/definitions/defaults.ts";
 import { Bench } from "../../core/agent/checks/bench.ts";
 import { loggerInto } from "../../core/agent/local/fixture.ts";
 import { assert, describe, it } from "../../support/harness.ts";

@@ -2,11 +2,11 @@
 import { preparePlugins } from "../../../adapters/composition/user-plugins.ts";
 import type { Plugin, PluginContext } from "../../../adapters/plugin-host/mod.ts";
 import type { WarningType } from "../../../core/base/warnings/warnings.ts";
+import type { PluginSettings } from "../../../core/config/plugins.ts";
 import { createHooks } from "../../../core/interfaces/plugin/hooks.ts";
 import { PluginHost } from "../../../core/interfaces/plugin/host.ts";
 import type { InternalPlugin } from "../../../core/interfaces/plugin/plugin.ts";
 import type { Logger } from "../../../core/ports/mod.ts";
-import type { PluginSettings } from "../../../core/state/config/plugins.ts";
 import { inProcessHttpApiPoint } from "../../../plugins/http/route.ts";
 import { assert } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";

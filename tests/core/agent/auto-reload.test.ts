@@ -2,11 +2,11 @@
 
 import { Agent } from "../../../core/agent/agent.ts";
 import { createServer } from "../../../core/agent/server/server.ts";
-import { type ConfigSources, emptySources, loadConfig } from "../../../core/state/config/load.ts";
+import { type ConfigSources, emptySources, loadConfig } from "../../../core/config/load.ts";
 import type { SimHost } from "../../simulator/host.ts";
 import { World } from "../../simulator/world.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { configHost } from "../state/config/host.ts";
+import { configHost } from "../config/host.ts";
 
 const files = ["/etc/consul.d"];
 

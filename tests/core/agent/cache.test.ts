@@ -1,13 +1,13 @@
 /** The cache of a client agent in virtual time, against servers that the test scripts. */
 import { AgentCache } from "../../../core/agent/cache/cache.ts";
 import { AgentError, type ErrorCode } from "../../../core/base/errors/errors.ts";
+import type { AclConfig } from "../../../core/config/acl.ts";
 import { disabledAclApi } from "../../../core/interfaces/api/acl.ts";
 import type { BlockingOptions, StoreApi } from "../../../core/interfaces/api/store.ts";
 import { noMetrics } from "../../../core/ports/telemetry.ts";
 import { CacheBudget } from "../../../core/scheduling/limits/cache-budget.ts";
 import { cacheBytesMax, cacheEntriesMax, cacheKeyLengthMax } from "../../../core/scheduling/limits/work-limits.ts";
 import { CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
-import type { AclConfig } from "../../../core/state/config/acl.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom, eventLoopClock, settle, VirtualClock } from "../../support/virtual-clock.ts";
 

@@ -1,7 +1,7 @@
 import { exposureWarning } from "../../../core/agent/security-warnings.ts";
-import { emptySources, loadConfig } from "../../../core/state/config/load.ts";
+import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { assert, describe, it } from "../../support/harness.ts";
-import { configHost } from "../state/config/host.ts";
+import { configHost } from "../config/host.ts";
 
 const open = 'bind_addr = "10.0.0.9"';
 const acls = 'acl { enabled = true default_policy = "deny" }';

@@ -1,8 +1,8 @@
 /** The leader's routine for ACLs, in virtual time. */
 import { createCrypto } from "../../../adapters/ports/node-api/crypto.ts";
+import type { AclConfig } from "../../../core/config/acl.ts";
 import { Catalog } from "../../../core/state/catalog/catalog.ts";
 import type { Command } from "../../../core/state/catalog/model/commands.ts";
-import type { AclConfig } from "../../../core/state/config/acl.ts";
 import { AclLeaderRoutine } from "../../../plugins/acl/leader/leader.ts";
 import { putAuthMethod, putToken } from "../../support/acl-records.ts";
 import { assert, describe, it } from "../../support/harness.ts";

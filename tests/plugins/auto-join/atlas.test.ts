@@ -1,11 +1,11 @@
 import { createHttpClient } from "../../../adapters/ports/portable/http/http-client.ts";
 import { createRuntime } from "../../../adapters/runtimes/node/runtime.ts";
 import { utf8 } from "../../../core/base/bytes.ts";
+import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { proxyFromEnvironment } from "../../../core/formats/go/http-proxy.ts";
 import type { AgentApi } from "../../../core/interfaces/api/agent.ts";
 import type { Address, HttpClient, Logger } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
-import { emptySources, loadConfig } from "../../../core/state/config/load.ts";
 import { provider } from "../../../plugins/auto-join/providers/atlas.ts";
 import { createRendezvous, memoryStorage } from "../../../plugins/auto-join/rendezvous/mod.ts";
 import { openJoinAddressSource } from "../../../plugins/auto-join/source.ts";

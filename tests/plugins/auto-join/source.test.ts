@@ -1,10 +1,10 @@
 /** An agent's joins with providers that behave and misbehave, in virtual time. */
 import { ConfiguredJoins } from "../../../core/agent/members/retry-join.ts";
+import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import type { InternalDiscoveryContext, InternalDiscoveryProvider } from "../../../core/interfaces/plugin/discovery.ts";
 import type { Logger, Runtime } from "../../../core/ports/mod.ts";
-import { emptySources, loadConfig } from "../../../core/state/config/load.ts";
 import { openJoinAddressSource } from "../../../plugins/auto-join/source.ts";
-import { configHost } from "../../core/state/config/host.ts";
+import { configHost } from "../../core/config/host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../support/virtual-clock.ts";
 

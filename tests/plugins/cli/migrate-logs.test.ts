@@ -2,10 +2,10 @@
 import { createHash } from "node:crypto";
 import { createRuntime } from "../../../adapters/runtimes/node/runtime.ts";
 import { type Bytes, concat, emptyBytes, text, utf8 } from "../../../core/base/bytes.ts";
+import { termAfterMove, termAfterUndo } from "../../../core/config/migration.ts";
 import { encode } from "../../../core/formats/codec/msgpack.ts";
 import { anonymousToken, managementPolicyId, readOnlyPolicyId } from "../../../core/state/acl/acl.ts";
 import type { Command } from "../../../core/state/catalog/model/commands.ts";
-import { termAfterMove, termAfterUndo } from "../../../core/state/config/migration.ts";
 import { encodeEmptyLog, readBucket } from "../../../plugins/cli/migrate/bolt.ts";
 import { Crc64 } from "../../../plugins/cli/migrate/crc64.ts";
 import { consulEffect, type Effect, proconsulEffect } from "../../../plugins/cli/migrate/effects.ts";

@@ -1,7 +1,7 @@
 /** The checks and steps that `consul migrate in` and `consul migrate back` share. */
 
 import { text } from "../../../core/base/bytes.ts";
-import { termAfterMove } from "../../../core/state/config/migration.ts";
+import { termAfterMove } from "../../../core/config/migration.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import {
   agentRows,

@@ -1,9 +1,9 @@
 /** `consul migrate undo` must restore the previous log, and must never lose a user's write. */
 
 import { concat, text } from "../../../core/base/bytes.ts";
+import { undoneMoveBackPath } from "../../../core/config/migration.ts";
 import { encode } from "../../../core/formats/codec/msgpack.ts";
 import { managementPolicyId } from "../../../core/state/acl/acl.ts";
-import { undoneMoveBackPath } from "../../../core/state/config/migration.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import {
   agentRows,

@@ -13,12 +13,12 @@ import { encodeHead, FrameHeaderEncoder, snapshotMagic } from "../../../adapters
 import { createRuntime } from "../../../adapters/runtimes/node/runtime.ts";
 import { encodeCommand } from "../../../core/agent/server/raft/fsm.ts";
 import { type Bytes, concat } from "../../../core/base/bytes.ts";
+import { termAfterMove } from "../../../core/config/migration.ts";
 import { encode } from "../../../core/formats/codec/msgpack.ts";
 import { type ArchiveMeta, readArchive, writeArchive } from "../../../core/interfaces/archive/format.ts";
 import { openArchive, rewriteArchiveMeta } from "../../../core/interfaces/archive/verify.ts";
 import { encodeConfiguration } from "../../../core/protocols/raft/membership.ts";
 import type { Command } from "../../../core/state/catalog/model/commands.ts";
-import { termAfterMove } from "../../../core/state/config/migration.ts";
 import { runCommandLine } from "../../../plugins/cli/command-line.ts";
 import type { CliContext } from "../../../plugins/cli/context.ts";
 import { newAgentToken, newToken } from "../../../plugins/shared/acl-tokens.ts";

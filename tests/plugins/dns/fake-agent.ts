@@ -4,6 +4,7 @@
  */
 
 import { AgentError } from "../../../core/base/errors/errors.ts";
+import type { AgentConfig, DnsConfig } from "../../../core/config/config.ts";
 import { formatIp, parseUnmappedIp } from "../../../core/formats/go/ip.ts";
 import type { AgentApi } from "../../../core/interfaces/api/agent.ts";
 import type { CachedResult, ReadMeta, ReadOptions, SharedRead, StoreApi } from "../../../core/interfaces/api/store.ts";
@@ -11,7 +12,6 @@ import { finish } from "../../../core/scheduling/limits/steps.ts";
 import type { QueryKind, QueryOf, QueryResults } from "../../../core/state/catalog/model/queries.ts";
 import type { CheckRecord, CheckServiceNode, NodeRecord, ServiceRecord } from "../../../core/state/catalog/model/records.ts";
 import { idKey, idPrefixKey } from "../../../core/state/catalog/model/uuid.ts";
-import type { AgentConfig, DnsConfig } from "../../../core/state/config/config.ts";
 import { RaisedWarnings } from "../../support/raised-warnings.ts";
 
 const dnsDefaults: DnsConfig = {

@@ -18,10 +18,10 @@
 import dnsPacket from "dns-packet";
 import type { Bytes } from "../../../core/base/bytes.ts";
 import { AgentError } from "../../../core/base/errors/errors.ts";
+import type { AgentConfig } from "../../../core/config/config.ts";
 import { parseUnmappedIp } from "../../../core/formats/go/ip.ts";
 import type { QueryExecutor } from "../../../core/interfaces/operations/prepared-queries.ts";
 import type { Logger, Metrics } from "../../../core/ports/telemetry.ts";
-import type { AgentConfig } from "../../../core/state/config/config.ts";
 import type { ZoneExtension } from "../../../plugins/dns/extension.ts";
 import { Lookup } from "../../../plugins/dns/lookup.ts";
 import type { MaybePromise } from "../../../plugins/dns/maybe-promise.ts";

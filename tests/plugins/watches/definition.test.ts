@@ -1,9 +1,9 @@
 import { AgentError, messageOf } from "../../../core/base/errors/errors.ts";
+import { emptySources, loadConfig } from "../../../core/config/load.ts";
 import { encodeQuery, escapePath } from "../../../core/formats/go/url.ts";
-import { emptySources, loadConfig } from "../../../core/state/config/load.ts";
 import { parseWatchDefinition, type WatchHandler } from "../../../plugins/watches/definition.ts";
-import { readCases } from "../../core/state/config/cases.ts";
-import { configHost } from "../../core/state/config/host.ts";
+import { readCases } from "../../core/config/cases.ts";
+import { configHost } from "../../core/config/host.ts";
 import { assert, describe, it } from "../../support/harness.ts";
 import { fc } from "../../support/property.ts";
 

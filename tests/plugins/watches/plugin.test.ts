@@ -1,12 +1,12 @@
 import { text, utf8 } from "../../../core/base/bytes.ts";
 import type { Cancel } from "../../../core/base/types/cancel.ts";
+import type { AgentConfig } from "../../../core/config/config.ts";
 import type { AgentApi } from "../../../core/interfaces/api/agent.ts";
 import { createHooks, type Hooks } from "../../../core/interfaces/plugin/hooks.ts";
 import { type AnyPlugin, PluginHost } from "../../../core/interfaces/plugin/host.ts";
 import type { DirectRequest, DirectResponse } from "../../../core/ports/http.ts";
 import type { HttpClientRequest, Logger, Runtime } from "../../../core/ports/mod.ts";
 import type { ProcessCommand, ProcessResult } from "../../../core/ports/process-runner.ts";
-import type { AgentConfig } from "../../../core/state/config/config.ts";
 import { inProcessHttpApiPoint } from "../../../plugins/http/route.ts";
 import { scriptHandlerTimeout } from "../../../plugins/watches/handlers.ts";
 import { watchesPlugin } from "../../../plugins/watches/plugin.ts";

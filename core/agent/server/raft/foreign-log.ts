@@ -5,8 +5,8 @@
 
 import { text, utf8 } from "../../../base/bytes.ts";
 import { AgentError } from "../../../base/errors/errors.ts";
+import { consulPeersInfoPhrase, consulStartBlockerFile } from "../../../config/migration.ts";
 import type { FileStore } from "../../../ports/mod.ts";
-import { consulPeersInfoPhrase, consulStartBlockerFile } from "../../../state/config/migration.ts";
 import { peersInfoFileName } from "./recovery.ts";
 
 const consulLog = "raft/raft.db";

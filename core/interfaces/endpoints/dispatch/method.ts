@@ -2,11 +2,11 @@
 
 import { rejected } from "../../../base/errors/errors.ts";
 import type { LogIndex } from "../../../base/types/ids.ts";
+import type { AgentConfig } from "../../../config/config.ts";
 import type { Fields } from "../../../formats/codec/fields.ts";
 import type { Value } from "../../../formats/codec/msgpack.ts";
 import type { RpcCall, RpcHandler } from "../../../protocols/rpc/server.ts";
 import type { Command, CommandResult } from "../../../state/catalog/model/commands.ts";
-import type { AgentConfig } from "../../../state/config/config.ts";
 import type { AclApi } from "../../api/acl.ts";
 import type { BlockingOptions, ReadOptions, StoreApi, WriteOptions } from "../../api/store.ts";
 import { type AuditContext, auditCommand } from "../../operations/audit.ts";

@@ -10,6 +10,7 @@
 import type { Bytes } from "../../../base/bytes.ts";
 import { assert } from "../../../base/errors/errors.ts";
 import type { LogIndex } from "../../../base/types/ids.ts";
+import { isPrimaryDatacenter } from "../../../config/acl.ts";
 import { Fields } from "../../../formats/codec/fields.ts";
 import {
   type Encodable,
@@ -33,7 +34,6 @@ import type {
   QueryResults,
   ResultItemOf,
 } from "../../../state/catalog/model/queries.ts";
-import { isPrimaryDatacenter } from "../../../state/config/acl.ts";
 import type { CachedResult, ReadMeta, ReadOptions, SharedRead } from "../../api/store.ts";
 import { encodeUnlessLarge, type HeldResult, readAsStream, type StreamedResult } from "../../operations/large-results.ts";
 import { readCacheKey } from "../../operations/read-key.ts";

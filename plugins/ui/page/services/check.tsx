@@ -1,5 +1,5 @@
+import { reservedCheckTypes } from "../../../../core/config/definitions/check-kind.ts";
 import { awaitsFirstResult, parseDurationMillis } from "../../../../core/state/catalog/health/health.ts";
-import { reservedCheckTypes } from "../../../../core/state/config/definitions/check-kind.ts";
 import { useLive } from "../base/live.ts";
 import { displayName, shellQuote } from "../base/messages.ts";
 import { durationText, hoursAndMinutesText, minute, now } from "../base/time.ts";

@@ -1,6 +1,6 @@
 /** Long texts are cut where people read them, but not where programs do. */
 import { plainLine } from "../../../../adapters/ports/portable/telemetry/log-lines.ts";
-import { formatAutoJoinEntry, parseAutoJoinEntry } from "../../../../core/state/config/discovery-text.ts";
+import { formatAutoJoinEntry, parseAutoJoinEntry } from "../../../../core/config/discovery-text.ts";
 import { parseEntry } from "../../../../core/state/connect/entry-rules.ts";
 import { validateProxy } from "../../../../core/state/connect/proxy-rules.ts";
 import { hclQuote } from "../../../../plugins/acl/explain.ts";

@@ -1,7 +1,7 @@
 /** The caches of the ACL layer under the agent's cache budget. */
 import { CallerFactory } from "../../../../core/agent/acl/callers.ts";
 import { FilteredCatalogs } from "../../../../core/agent/acl/view.ts";
-import type { AclConfig } from "../../../../core/state/config/acl.ts";
+import type { AclConfig } from "../../../../core/config/acl.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle } from "../../../support/virtual-clock.ts";
 import { crypto, deleteTree, Fixture, set } from "./fixture.ts";

@@ -4,6 +4,7 @@ import { aclFromResolver } from "../../../../core/agent/acl/acl.ts";
 import { PermissionWatches } from "../../../../core/agent/acl/caller-watches.ts";
 import { CallerFactory } from "../../../../core/agent/acl/callers.ts";
 import { unstablePermissionsError } from "../../../../core/agent/acl/resolver.ts";
+import type { AclConfig } from "../../../../core/config/acl.ts";
 import { CacheBudget } from "../../../../core/scheduling/limits/cache-budget.ts";
 import {
   aclIdentityCharacterCost,
@@ -13,7 +14,6 @@ import {
 } from "../../../../core/scheduling/limits/work-limits.ts";
 import { anonymousToken, type Caller } from "../../../../core/state/acl/acl.ts";
 import { DenialLog } from "../../../../core/state/acl/denials.ts";
-import type { AclConfig } from "../../../../core/state/config/acl.ts";
 import { callerWith, grantsWith } from "../../../support/acl-grants.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";

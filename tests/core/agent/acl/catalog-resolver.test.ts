@@ -1,8 +1,8 @@
 import { type CatalogFreshness, CatalogResolver } from "../../../../core/agent/acl/catalog-resolver.ts";
 import { behindLeaderError } from "../../../../core/agent/server/read-barrier.ts";
 import { AgentError, messageOf, noLeader, tooManyHeldError } from "../../../../core/base/errors/errors.ts";
+import type { AclConfig } from "../../../../core/config/acl.ts";
 import { hashSecret } from "../../../../core/state/acl/secrets.ts";
-import type { AclConfig } from "../../../../core/state/config/acl.ts";
 import { putToken } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { crypto, Fixture } from "./fixture.ts";

@@ -10,6 +10,7 @@ import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
 import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/store.ts";
 import { utf8 } from "../../../../core/base/bytes.ts";
+import type { AclConfig } from "../../../../core/config/acl.ts";
 import type { AclApi } from "../../../../core/interfaces/api/acl.ts";
 import type { WriteOptions } from "../../../../core/interfaces/api/store.ts";
 import { readCacheKey } from "../../../../core/interfaces/operations/read-key.ts";
@@ -22,7 +23,6 @@ import type { UnindexedAclRecord } from "../../../../core/state/catalog/model/ac
 import type { Command, DeregisterCommand, TxnKvVerb, TxnOp, TxnVerb } from "../../../../core/state/catalog/model/commands.ts";
 import { type Query, type QueryKind, resultFromItems } from "../../../../core/state/catalog/model/queries.ts";
 import type { CheckFields, ServiceFields } from "../../../../core/state/catalog/model/records.ts";
-import type { AclConfig } from "../../../../core/state/config/acl.ts";
 import { hcl } from "../../../support/acl.ts";
 import { linksTo, putPolicy, putToken } from "../../../support/acl-records.ts";
 import { noLag } from "../../../support/current-server.ts";

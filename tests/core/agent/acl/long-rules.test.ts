@@ -1,7 +1,7 @@
 import { CatalogResolver } from "../../../../core/agent/acl/catalog-resolver.ts";
+import type { AclConfig } from "../../../../core/config/acl.ts";
 import { policyCharactersMax, tokenRulesCharactersMax } from "../../../../core/scheduling/limits/work-limits.ts";
 import { parseRules } from "../../../../core/state/acl/rules.ts";
-import type { AclConfig } from "../../../../core/state/config/acl.ts";
 import { linksTo, putPolicy } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { crypto, Fixture } from "./fixture.ts";

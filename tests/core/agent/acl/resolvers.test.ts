@@ -4,6 +4,7 @@ import { withDefaultAndRecoveryTokens } from "../../../../core/agent/acl/acl.ts"
 import { CallerFactory } from "../../../../core/agent/acl/callers.ts";
 import { serverResolver } from "../../../../core/agent/acl/secondary-resolver.ts";
 import { noLeader } from "../../../../core/base/errors/errors.ts";
+import type { AclConfig } from "../../../../core/config/acl.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import {
   aclIdentityCharacterCost,
@@ -13,7 +14,6 @@ import {
 import { CancelSource } from "../../../../core/scheduling/time/cancel-source.ts";
 import { anonymousToken } from "../../../../core/state/acl/acl.ts";
 import { hashSecret } from "../../../../core/state/acl/secrets.ts";
-import type { AclConfig } from "../../../../core/state/config/acl.ts";
 import { grantsWith } from "../../../support/acl-grants.ts";
 import { linksTo, putPolicy, putRole, putToken, tokenOf } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";

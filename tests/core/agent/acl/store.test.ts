@@ -1,10 +1,10 @@
 import { FilteredCatalogs } from "../../../../core/agent/acl/view.ts";
 import { messageOf } from "../../../../core/base/errors/errors.ts";
+import type { AclConfig } from "../../../../core/config/acl.ts";
 import { singleTurnAclRulesLengthMax } from "../../../../core/scheduling/limits/work-limits.ts";
 import type { Command, TxnOp } from "../../../../core/state/catalog/model/commands.ts";
 import type { Query } from "../../../../core/state/catalog/model/queries.ts";
 import { removalsMax } from "../../../../core/state/catalog/tables/removal-log.ts";
-import type { AclConfig } from "../../../../core/state/config/acl.ts";
 import { putPolicy } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { checkFields, registration, serviceFields } from "../../../support/registration.ts";

@@ -5,6 +5,7 @@ import { ChecksDriver, type ChecksDriverOptions } from "../../../../core/agent/c
 import { PluginCheckTypes } from "../../../../core/agent/checks/plugin-types.ts";
 import { type Bytes, utf8 } from "../../../../core/base/bytes.ts";
 import type { Cancel } from "../../../../core/base/types/cancel.ts";
+import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
 import type { LocalCheck, LocalService } from "../../../../core/interfaces/api/local.ts";
 import type { InternalCheckType } from "../../../../core/interfaces/plugin/check-types.ts";
 import type { Http2Headers } from "../../../../core/ports/http2.ts";
@@ -13,7 +14,6 @@ import type { ByteStream } from "../../../../core/ports/streams.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
 import { CancelSource } from "../../../../core/scheduling/time/cancel-source.ts";
 import type { CheckFields } from "../../../../core/state/catalog/model/records.ts";
-import type { CheckDefinition } from "../../../../core/state/config/definitions/definitions.ts";
 import { dockerCheckPlugin } from "../../../../plugins/docker-check/plugin.ts";
 import { osServiceCheckPlugin } from "../../../../plugins/os-service-check/plugin.ts";
 import { FakeStream } from "../../../plugins/dns/fake-network.ts";

@@ -1,11 +1,11 @@
 import { utf8 } from "../../../../core/base/bytes.ts";
 import { AgentError } from "../../../../core/base/errors/errors.ts";
+import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
 import type { LocalService } from "../../../../core/interfaces/api/local.ts";
 import type { RunLimits } from "../../../../core/interfaces/plugin/check-types.ts";
 import type { ProcessResult } from "../../../../core/ports/mod.ts";
 import { WorkQueue } from "../../../../core/scheduling/limits/scheduler.ts";
 import type { NodeInfo } from "../../../../core/state/catalog/model/records.ts";
-import type { CheckDefinition } from "../../../../core/state/config/definitions/definitions.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { memoryAlarms } from "../../../support/memory-alarms.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";

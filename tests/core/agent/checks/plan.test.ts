@@ -1,8 +1,8 @@
 import { truncateOutput } from "../../../../core/agent/checks/output.ts";
 import { planCheck } from "../../../../core/agent/checks/plan.ts";
 import { utf8 } from "../../../../core/base/bytes.ts";
-import type { CheckDefinition } from "../../../../core/state/config/definitions/definitions.ts";
-import { validateCheckType } from "../../../../core/state/config/definitions/validate.ts";
+import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
+import { validateCheckType } from "../../../../core/config/definitions/validate.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { anyCharacter, fc } from "../../../support/property.ts";
 import { noCheck } from "./script.ts";

@@ -3,9 +3,9 @@ import { serviceQuery } from "../../../../adapters/ports/node-api/processes/serv
 import { emptyBytes, fromHex, utf8 } from "../../../../core/base/bytes.ts";
 import { AgentError } from "../../../../core/base/errors/errors.ts";
 import type { Cancel } from "../../../../core/base/types/cancel.ts";
+import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
 import { headerValue } from "../../../../core/ports/http2.ts";
 import type { ProcessResult } from "../../../../core/ports/mod.ts";
-import type { CheckDefinition } from "../../../../core/state/config/definitions/definitions.ts";
 import { FakeStream } from "../../../plugins/dns/fake-network.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { Bench, exited, response } from "./bench.ts";

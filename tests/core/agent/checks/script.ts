@@ -18,10 +18,10 @@
 import { ChecksMachine, type ChecksMachineInput } from "../../../../core/agent/checks/checks.ts";
 import { planCheck } from "../../../../core/agent/checks/plan.ts";
 import { PluginCheckTypes } from "../../../../core/agent/checks/plugin-types.ts";
+import { checkDefinition } from "../../../../core/config/definitions/defaults.ts";
+import type { CheckDefinition } from "../../../../core/config/definitions/definitions.ts";
 import { formatDuration, parseDuration } from "../../../../core/formats/go/duration.ts";
 import type { CheckStatus } from "../../../../core/state/catalog/model/records.ts";
-import { checkDefinition } from "../../../../core/state/config/definitions/defaults.ts";
-import type { CheckDefinition } from "../../../../core/state/config/definitions/definitions.ts";
 import { stepTrapped } from "../../../support/harness.ts";
 import { constantRandom } from "../../../support/virtual-clock.ts";
 

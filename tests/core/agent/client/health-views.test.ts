@@ -6,6 +6,7 @@
 import { HealthViews, type HealthViewsOptions } from "../../../../core/agent/client/health-views.ts";
 import { subscribeHandlers } from "../../../../core/agent/server/subscriptions/rpc.ts";
 import { AgentError } from "../../../../core/base/errors/errors.ts";
+import type { AgentConfig } from "../../../../core/config/config.ts";
 import { Fields } from "../../../../core/formats/codec/fields.ts";
 import { decode, type Encodable, encode } from "../../../../core/formats/codec/msgpack.ts";
 import { disabledAclApi } from "../../../../core/interfaces/api/acl.ts";
@@ -19,7 +20,6 @@ import { Catalog } from "../../../../core/state/catalog/catalog.ts";
 import type { Command } from "../../../../core/state/catalog/model/commands.ts";
 import type { QueryOf } from "../../../../core/state/catalog/model/queries.ts";
 import type { CheckServiceNode } from "../../../../core/state/catalog/model/records.ts";
-import type { AgentConfig } from "../../../../core/state/config/config.ts";
 import { parseEntry } from "../../../../core/state/connect/entry-rules.ts";
 import { noLag } from "../../../support/current-server.ts";
 import { assert, describe, it } from "../../../support/harness.ts";

@@ -1,9 +1,9 @@
 /** No server checks a stale answer, so the client agent must decide which tokens may get one. */
 import { StaleViews } from "../../../../core/agent/client/stale-views.ts";
 import { AgentError } from "../../../../core/base/errors/errors.ts";
+import type { AgentConfig } from "../../../../core/config/config.ts";
 import { Catalog } from "../../../../core/state/catalog/catalog.ts";
 import type { TokenWithRolesAndPolicies } from "../../../../core/state/catalog/model/acl-records.ts";
-import type { AgentConfig } from "../../../../core/state/config/config.ts";
 import { grantsWith } from "../../../support/acl-grants.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";

@@ -4,11 +4,11 @@ import { Events, type FireEventOptions } from "../../../../core/agent/events/eve
 import { decodeUserEvent, encodeUserEvent } from "../../../../core/agent/events/payload.ts";
 import { fromHex, text, utf8 } from "../../../../core/base/bytes.ts";
 import type { AgentError } from "../../../../core/base/errors/errors.ts";
+import type { AgentConfig } from "../../../../core/config/config.ts";
 import { Malformed } from "../../../../core/formats/codec/msgpack.ts";
 import type { EventToFire, UserEvent } from "../../../../core/interfaces/api/events.ts";
 import type { LocalService } from "../../../../core/interfaces/api/local.ts";
 import type { Crypto, Logger } from "../../../../core/ports/mod.ts";
-import type { AgentConfig } from "../../../../core/state/config/config.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";
 import { root } from "../../../support/system.ts";

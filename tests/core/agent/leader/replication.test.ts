@@ -6,9 +6,9 @@ import {
   writeReplicatedRecords,
 } from "../../../../core/agent/leader/replication.ts";
 import { AgentError } from "../../../../core/base/errors/errors.ts";
+import type { AclConfig } from "../../../../core/config/acl.ts";
 import { CancelSource } from "../../../../core/scheduling/time/cancel-source.ts";
 import type { Command, CommandResult } from "../../../../core/state/catalog/model/commands.ts";
-import type { AclConfig } from "../../../../core/state/config/acl.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { RaisedWarnings } from "../../../support/raised-warnings.ts";
 import { recordedLog } from "../../../support/recorded-telemetry.ts";

@@ -5,7 +5,7 @@ import { LocalState } from "../../../../core/agent/local/local.ts";
 import { createLocalPersistence } from "../../../../core/agent/local/persisted.ts";
 import { utf8 } from "../../../../core/base/bytes.ts";
 import type { JsonObject } from "../../../../core/base/types/json.ts";
-import { serviceDefinition } from "../../../../core/state/config/definitions/defaults.ts";
+import { serviceDefinition } from "../../../../core/config/definitions/defaults.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { RaisedWarnings } from "../../../support/raised-warnings.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";

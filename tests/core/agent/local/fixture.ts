@@ -9,14 +9,14 @@ import { createLocalPersistence } from "../../../../core/agent/local/persisted.t
 import { Registrations, type RegistrationsOptions } from "../../../../core/agent/local/registrations.ts";
 import { type Bytes, text, utf8 } from "../../../../core/base/bytes.ts";
 import { AgentError } from "../../../../core/base/errors/errors.ts";
+import type { AgentConfig } from "../../../../core/config/config.ts";
+import { checkDefinition, serviceDefinition } from "../../../../core/config/definitions/defaults.ts";
+import type { CheckDefinition, ServiceDefinition } from "../../../../core/config/definitions/definitions.ts";
 import type { StoreApi } from "../../../../core/interfaces/api/store.ts";
 import { createHooks } from "../../../../core/interfaces/plugin/hooks.ts";
 import { type Logger, noMetrics } from "../../../../core/ports/telemetry.ts";
 import { Catalog } from "../../../../core/state/catalog/catalog.ts";
 import type { Command, CommandResult, RegisterCommand } from "../../../../core/state/catalog/model/commands.ts";
-import type { AgentConfig } from "../../../../core/state/config/config.ts";
-import { checkDefinition, serviceDefinition } from "../../../../core/state/config/definitions/defaults.ts";
-import type { CheckDefinition, ServiceDefinition } from "../../../../core/state/config/definitions/definitions.ts";
 import { RaisedWarnings } from "../../../support/raised-warnings.ts";
 import { registration } from "../../../support/registration.ts";
 import { constantRandom, settle, VirtualClock } from "../../../support/virtual-clock.ts";

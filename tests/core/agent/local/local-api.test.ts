@@ -2,8 +2,8 @@
 import { serviceFields, sidecarPort } from "../../../../core/agent/local/definition.ts";
 import { redactDefinition } from "../../../../core/agent/local/shown-definition.ts";
 import { redactUrls } from "../../../../core/base/text/redact-url.ts";
-import type { AgentConfig } from "../../../../core/state/config/config.ts";
-import { checkDefinition } from "../../../../core/state/config/definitions/defaults.ts";
+import type { AgentConfig } from "../../../../core/config/config.ts";
+import { checkDefinition } from "../../../../core/config/definitions/defaults.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { serviceFields as plainRecord } from "../../../support/registration.ts";
 import { settle } from "../../../support/virtual-clock.ts";

@@ -3,10 +3,10 @@
 import { LocalState } from "../../../../core/agent/local/local.ts";
 import type { LocalPersistence } from "../../../../core/agent/local/persisted.ts";
 import { Registrations } from "../../../../core/agent/local/registrations.ts";
+import type { AgentConfig } from "../../../../core/config/config.ts";
+import { serviceDefinition } from "../../../../core/config/definitions/defaults.ts";
+import type { ServiceDefinition } from "../../../../core/config/definitions/definitions.ts";
 import { createHooks } from "../../../../core/interfaces/plugin/hooks.ts";
-import type { AgentConfig } from "../../../../core/state/config/config.ts";
-import { serviceDefinition } from "../../../../core/state/config/definitions/defaults.ts";
-import type { ServiceDefinition } from "../../../../core/state/config/definitions/definitions.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";
 import { constantRandom, VirtualClock } from "../../../support/virtual-clock.ts";

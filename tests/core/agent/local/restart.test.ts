@@ -1,7 +1,7 @@
 /** The services and checks that an agent has after a restart or a reload, and their files. */
 import { GroupCommit } from "../../../../core/agent/local/group-commit.ts";
 import { text, utf8 } from "../../../../core/base/bytes.ts";
-import type { AgentConfig } from "../../../../core/state/config/config.ts";
+import type { AgentConfig } from "../../../../core/config/config.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 import {

@@ -1,10 +1,10 @@
 import { createMetrics } from "../../../../adapters/ports/portable/telemetry/metrics.ts";
 import { ServerCallMetrics } from "../../../../core/agent/server/call-metrics.ts";
+import type { TelemetryConfig } from "../../../../core/config/config.ts";
 import { Fields } from "../../../../core/formats/codec/fields.ts";
 import { decode, type Encodable, encode } from "../../../../core/formats/codec/msgpack.ts";
 import type { StoreApi } from "../../../../core/interfaces/api/store.ts";
 import type { RpcCall, RpcHandler } from "../../../../core/protocols/rpc/server.ts";
-import type { TelemetryConfig } from "../../../../core/state/config/config.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 
 const enabling = ["+consul.rpc.server.call"];

@@ -1,7 +1,7 @@
 import { heldMax, LeaderForwarder } from "../../../../core/agent/server/forward.ts";
 import type { AgentError } from "../../../../core/base/errors/errors.ts";
+import type { AgentConfig } from "../../../../core/config/config.ts";
 import { requestLimitError, retryLaterMessage } from "../../../../core/scheduling/limits/request-limit-errors.ts";
-import type { AgentConfig } from "../../../../core/state/config/config.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { settle, VirtualClock } from "../../../support/virtual-clock.ts";
 

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { createRuntime } from "../../../../adapters/runtimes/node/runtime.ts";
 import { standaloneMember } from "../../../../core/agent/members/tags.ts";
 import { InitialRestore } from "../../../../core/agent/server/initial-restore.ts";
+import { forcedMigrationPath } from "../../../../core/config/migration.ts";
 import { Catalog } from "../../../../core/state/catalog/catalog.ts";
-import { forcedMigrationPath } from "../../../../core/state/config/migration.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { root } from "../../../support/system.ts";
 

@@ -4,6 +4,7 @@ import { StateMachine } from "../../../../core/agent/server/raft/fsm.ts";
 import { type InitialRaftState, RaftNode, type RaftNodeEvents } from "../../../../core/agent/server/raft/raft-node.ts";
 import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
 import { emptyBytes, equalBytes, utf8 } from "../../../../core/base/bytes.ts";
+import { undoneMoveBackPath } from "../../../../core/config/migration.ts";
 import { noMetrics, type Runtime } from "../../../../core/ports/mod.ts";
 import type { ServerSelfReport } from "../../../../core/protocols/peers/handshake.ts";
 import { encodeConfiguration } from "../../../../core/protocols/raft/membership.ts";
@@ -14,7 +15,6 @@ import { commandBytesMax, itemizedTreeDeleteMax } from "../../../../core/schedul
 import { CancelSource } from "../../../../core/scheduling/time/cancel-source.ts";
 import { Catalog } from "../../../../core/state/catalog/catalog.ts";
 import type { Command } from "../../../../core/state/catalog/model/commands.ts";
-import { undoneMoveBackPath } from "../../../../core/state/config/migration.ts";
 import { dataFormat } from "../../../../core/version.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { silent } from "../../../support/raft-driver.ts";

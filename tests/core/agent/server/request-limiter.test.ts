@@ -1,8 +1,8 @@
 import { RequestLimiter } from "../../../../core/agent/server/request-limiter.ts";
 import { messageOf } from "../../../../core/base/errors/errors.ts";
+import type { AgentConfig } from "../../../../core/config/config.ts";
 import type { Logger } from "../../../../core/ports/mod.ts";
 import { noMetrics } from "../../../../core/ports/telemetry.ts";
-import type { AgentConfig } from "../../../../core/state/config/config.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { VirtualClock } from "../../../support/virtual-clock.ts";
 

@@ -1,6 +1,7 @@
 import { serviceFields } from "../../../../core/agent/local/definition.ts";
 import { checkFileJson, parseCheckFile, parseServiceFile, serviceFileJson } from "../../../../core/agent/local/file-formats.ts";
 import { utf8 } from "../../../../core/base/bytes.ts";
+import { checkDefinitionTable, serviceDefinitionTable } from "../../../../core/config/definitions/tables.ts";
 import { Fields } from "../../../../core/formats/codec/fields.ts";
 import { decode, encode } from "../../../../core/formats/codec/msgpack.ts";
 import { parseLiteralJsonBody } from "../../../../core/formats/go/json.ts";
@@ -38,7 +39,6 @@ import {
   sessionRecordShape,
 } from "../../../../core/state/catalog/model/record-tables.ts";
 import type { ServiceFields } from "../../../../core/state/catalog/model/records.ts";
-import { checkDefinitionTable, serviceDefinitionTable } from "../../../../core/state/config/definitions/tables.ts";
 import { registrationBody } from "../../../../plugins/cli/service-registration.ts";
 import { serviceHealthDescriptor } from "../../../../plugins/grpc/messages.ts";
 import { decodeMessage, encodeMessage } from "../../../../plugins/grpc/protobuf.ts";

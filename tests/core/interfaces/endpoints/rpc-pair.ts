@@ -8,6 +8,8 @@ import { ServerList } from "../../../../core/agent/client/server-list.ts";
 import { ClientStore } from "../../../../core/agent/client/store.ts";
 import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
 import { AgentError } from "../../../../core/base/errors/errors.ts";
+import type { AgentConfig } from "../../../../core/config/config.ts";
+import { emptySources, loadConfig } from "../../../../core/config/load.ts";
 import { disabledAclApi } from "../../../../core/interfaces/api/acl.ts";
 import type { ClusterApi } from "../../../../core/interfaces/api/cluster.ts";
 import type { ReadOptions, StoreApi } from "../../../../core/interfaces/api/store.ts";
@@ -21,8 +23,6 @@ import { createRpcServer, type RpcHandler, type RpcServer } from "../../../../co
 import { ResponseBudget } from "../../../../core/scheduling/limits/response-budget.ts";
 import { Catalog } from "../../../../core/state/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../../core/state/catalog/model/commands.ts";
-import type { AgentConfig } from "../../../../core/state/config/config.ts";
-import { emptySources, loadConfig } from "../../../../core/state/config/load.ts";
 import { noServerMonitor, noSilenceDetector } from "../../../support/current-server.ts";
 import { FakeHost } from "../../../support/fake-host.ts";
 import { VirtualWorld } from "../../../support/virtual.ts";

@@ -1,7 +1,7 @@
 import { AgentError } from "../../../../core/base/errors/errors.ts";
+import { parseCheck, parseService } from "../../../../core/config/definitions-from-code.ts";
 import type { AgentApi } from "../../../../core/interfaces/api/agent.ts";
 import type { Permission } from "../../../../core/state/acl/authorizer.ts";
-import { parseCheck, parseService } from "../../../../core/state/config/definitions-from-code.ts";
 import {
   confirmDeregistration,
   permissionForLocalCheck,

@@ -1,11 +1,11 @@
 import { webCrypto } from "../../../../adapters/runtimes/web/crypto.ts";
 import { RemoteResolver, type ServerAvailability } from "../../../../core/agent/acl/remote-resolver.ts";
 import { AgentError, type ErrorCode } from "../../../../core/base/errors/errors.ts";
+import type { AclConfig } from "../../../../core/config/acl.ts";
 import { CacheBudget } from "../../../../core/scheduling/limits/cache-budget.ts";
 import { requestLimitError } from "../../../../core/scheduling/limits/request-limit-errors.ts";
 import { singleTurnAclRulesLengthMax, tokenRulesCharactersMax } from "../../../../core/scheduling/limits/work-limits.ts";
 import type { TokenWithRolesAndPolicies } from "../../../../core/state/catalog/model/acl-records.ts";
-import type { AclConfig } from "../../../../core/state/config/acl.ts";
 import { grantsWith } from "../../../support/acl-grants.ts";
 import { CountedMetrics } from "../../../support/counted.ts";
 import { assert, describe, it } from "../../../support/harness.ts";

@@ -4,11 +4,11 @@
  */
 
 import { type Bytes, concat, emptyBytes, utf8 } from "../../../../core/base/bytes.ts";
+import { termAfterMove } from "../../../../core/config/migration.ts";
 import { encode } from "../../../../core/formats/codec/cbor.ts";
 import { Catalog } from "../../../../core/state/catalog/catalog.ts";
 import type { Command, CommandResult } from "../../../../core/state/catalog/model/commands.ts";
 import { fenceFloorAt } from "../../../../core/state/catalog/model/lineage.ts";
-import { termAfterMove } from "../../../../core/state/config/migration.ts";
 import { putPolicy, putToken } from "../../../support/acl-records.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { fc } from "../../../support/property.ts";

@@ -5,7 +5,7 @@ import { announce } from "../../../../plugins/auto-join/mdns/announce.ts";
 import { interfaceAddressesFor } from "../../../../plugins/auto-join/mdns/mdns.ts";
 import { provider } from "../../../../plugins/auto-join/providers/mdns.ts";
 import { openJoinAddressSource } from "../../../../plugins/auto-join/source.ts";
-import { configHost } from "../../../core/state/config/host.ts";
+import { configHost } from "../../../core/config/host.ts";
 import { World } from "../../../simulator/world.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
 import { find, play, runtime, together } from "./scene.ts";
