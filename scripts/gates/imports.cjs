@@ -67,7 +67,7 @@ module.exports = {
         { pathNot: `^core/|node_modules/(${names})/|^(${names})(/|$)` },
       ),
     ),
-    rule("only the agent knows its own folders", { path: "^core/(?!agent/|migrations/files[.]ts)" }, { path: "^core/agent/" }),
+    rule("only the agent knows its own folders", { path: "^core/(?!agent/)" }, { path: "^core/agent/" }),
     rule(
       "the catalog sees no port",
       { path: "^core/state/catalog/" },
@@ -83,7 +83,7 @@ module.exports = {
       },
       {
         path: "^(core|plugins|adapters)/",
-        pathNot: `${lowerCore}|^core/migrations/|^adapters/($1|ports/portable|ports/node-api)/`,
+        pathNot: `${lowerCore}|^core/agent/migrations/|^adapters/($1|ports/portable|ports/node-api)/`,
       },
     ),
     rule("the page's base imports only lower parts", { path: `${page}base/` }, { path: `${page}(?!base/)` }),
@@ -136,7 +136,7 @@ module.exports = {
     ),
     rule(
       "bootstrap has one entry",
-      { path: "^(core|adapters|plugins)/(?!agent/bootstrap/|migrations/files[.]ts)" },
+      { path: "^(core|adapters|plugins)/(?!agent/bootstrap/|agent/migrations/files[.]ts)" },
       { path: "^core/agent/bootstrap/(?!bootstrap\\.ts$)" },
     ),
     rule(

@@ -9,8 +9,8 @@
  */
 
 import type { EpochMillis } from "../../../core/base/types/ids.ts";
-import { migrateDeadlines } from "../../../core/migrations/deadlines.ts";
 import type { Alarm, Alarms } from "../../../core/ports/alarms.ts";
+import { migrateDeadlines } from "./migrate-deadlines.ts";
 import type { SqlStorage } from "./platform.ts";
 
 /** The platform refuses rows of more than 2 MB, and a character takes up to three bytes. */

@@ -5,7 +5,6 @@ import { messageOf, rejected } from "../../base/errors/errors.ts";
 import type { LogIndex } from "../../base/types/ids.ts";
 import { Pipe } from "../../formats/codec/pipe.ts";
 import type { ByteSource } from "../../formats/codec/value-stream.ts";
-import { migrateState } from "../../migrations/archive.ts";
 import type { Compression } from "../../ports/compression.ts";
 import type { Clock, Crypto, Runtime } from "../../ports/mod.ts";
 import type { StateSize } from "../../state/capacity/state-size.ts";
@@ -17,6 +16,7 @@ import { entryUnsupportedByConsul18 } from "./consul-entries.ts";
 import type { Row } from "./consul-records.ts";
 import { type ArchiveMeta, decompressArchive, readArchive, stateBytesMax, writeArchive } from "./format.ts";
 import { type StoredRecord, visitRecords } from "./inspect.ts";
+import { migrateState } from "./migrate-state.ts";
 import { type StateSummary, scanState, translateState, withSecretHash } from "./read-state.ts";
 import { KeysUnreadableByConsul } from "./unreadable-keys.ts";
 

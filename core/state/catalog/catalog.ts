@@ -33,7 +33,6 @@
 
 import { AgentError, assert } from "../../base/errors/errors.ts";
 import type { LogIndex, Term } from "../../base/types/ids.ts";
-import { isMarked, type MarkedCommand, replayMarked } from "../../migrations/replay.ts";
 import { writeTxnTreesMax } from "../../scheduling/limits/work-limits.ts";
 import { applyAcl } from "./apply/acl.ts";
 import { setAutopilot } from "./apply/autopilot.ts";
@@ -52,6 +51,7 @@ import { createSession, endSession } from "./apply/sessions.ts";
 import { nextPreparatoryCommands } from "./apply/split.ts";
 import { runTxn, TreeReadBudget } from "./apply/txn.ts";
 import { applyConnect } from "./connect-commands.ts";
+import { isMarked, type MarkedCommand, replayMarked } from "./migrations/replay.ts";
 import type { CaRecord } from "./model/ca-records.ts";
 import type { RecordChange, Retention } from "./model/changes.ts";
 import { CommandRejected } from "./model/command-rejected.ts";

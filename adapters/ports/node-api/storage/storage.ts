@@ -11,9 +11,9 @@
  */
 
 import { join, resolve } from "node:path";
+import { withEarlyEntriesMarked } from "../../../../core/agent/migrations/log.ts";
 import { AgentError, messageOf } from "../../../../core/base/errors/errors.ts";
 import type { WarningSink } from "../../../../core/base/warnings/warnings.ts";
-import { withEarlyEntriesMarked } from "../../../../core/migrations/log.ts";
 import type { Clock } from "../../../../core/ports/clock.ts";
 import type { Crypto } from "../../../../core/ports/crypto.ts";
 import { directoryInUseCause, type Storage } from "../../../../core/ports/storage.ts";

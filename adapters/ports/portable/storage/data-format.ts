@@ -6,15 +6,15 @@
  * Raise the format when the previous release would misread anything that this one writes, such as
  * a new command in the log. tests/data-formats then asks for a sample of it, and
  * core/agent/server/raft/version-check.ts holds the command back until all servers know it.
- * core/migrations converts what earlier releases have stored.
+ * core/state/catalog/migrations/README.md lists the earlier formats and their migrations.
  */
 
+import { noteEarlyLog } from "../../../../core/agent/migrations/log.ts";
 import { concat, emptyBytes, text, utf8 } from "../../../../core/base/bytes.ts";
 import { AgentError } from "../../../../core/base/errors/errors.ts";
-import { noteEarlyLog } from "../../../../core/migrations/log.ts";
-import { readEarlySegment } from "../../../../core/migrations/wal-segment.ts";
 import type { FileStore } from "../../../../core/ports/storage.ts";
 import { dataFormat, proconsulVersion } from "../../../../core/version.ts";
+import { readEarlySegment } from "./migrate-segment.ts";
 import { encodeRecord, encodeSegmentHeader, firstRecordOffset } from "./wal.ts";
 import { segmentPattern } from "./wal-log.ts";
 import { defaultSectorBytes } from "./wal-tear.ts";
@@ -55,7 +55,7 @@ export async function migrateDataFormat(store: VersionedStore): Promise<void> {
   }
 
   // This module loads a part of the agent, which most commands do not need.
-  const { markLostLog, migrateFiles } = await import("../../../../core/migrations/files.ts");
+  const { markLostLog, migrateFiles } = await import("../../../../core/agent/migrations/files.ts");
   // 1.0.0-rc.4 marked the directories of early client agents without converting their files.
   await migrateFiles(store.files);
   // Format 0 may be a directory of Consul, whose log an operator has removed on purpose.

@@ -6,10 +6,10 @@
  *   log/INDEX         one entry                       file/NAME      a small file
  */
 
+import { withEarlyEntriesMarked } from "../../../../core/agent/migrations/log.ts";
 import { listOf, type Rule, rule, string, typeOf } from "../../../../core/base/argument-rules.ts";
 import type { Bytes } from "../../../../core/base/bytes.ts";
 import { AgentError, messageOf } from "../../../../core/base/errors/errors.ts";
-import { withEarlyEntriesMarked } from "../../../../core/migrations/log.ts";
 import type { Storage } from "../../../../core/ports/storage.ts";
 import { migrateDataFormat } from "./data-format.ts";
 import { KeyValueFileStore } from "./key-value-files.ts";

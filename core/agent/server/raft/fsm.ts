@@ -12,7 +12,6 @@
 import type { Bytes } from "../../../base/bytes.ts";
 import type { LogIndex } from "../../../base/types/ids.ts";
 import { decodeZeroCopy, encodeToScratch } from "../../../formats/codec/cbor.ts";
-import { migrateCommand } from "../../../migrations/commands.ts";
 import { type Clock, runSoon } from "../../../ports/clock.ts";
 import type { LogEntry } from "../../../ports/storage.ts";
 import { entryCommand } from "../../../protocols/raft/messages.ts";
@@ -21,6 +20,7 @@ import type { SnapshottableFsm } from "../../../protocols/raft/snapshot-transfer
 import { sharedQueueOf } from "../../../scheduling/limits/scheduler.ts";
 import { Turns } from "../../../scheduling/limits/turns.ts";
 import type { Catalog } from "../../../state/catalog/catalog.ts";
+import { migrateCommand } from "../../../state/catalog/migrations/commands.ts";
 import { type Command, type CommandResult, commandDepthMax } from "../../../state/catalog/model/commands.ts";
 import { requireValidCommand } from "../../../state/catalog/model/validate-command.ts";
 import { entryIdOf, failedEntryError } from "./failed-entry.ts";

@@ -1,15 +1,15 @@
 /** Up to 0.1.0, a snapshot file held the catalog's own frames instead of Consul's records. */
 
-import { type Bytes, concat, emptyBytes, text } from "../base/bytes.ts";
-import { messageOf, rejected } from "../base/errors/errors.ts";
-import { type Encodable, encodePiecesLazily } from "../formats/codec/msgpack.ts";
-import type { ByteSource } from "../formats/codec/value-stream.ts";
-import type { ConsulRecord } from "../interfaces/archive/consul-records.ts";
-import { rowEncoders, stateRecords, tableRecords } from "../interfaces/archive/write-state.ts";
-import type { Crypto } from "../ports/crypto.ts";
-import { type ReadFrame, SnapshotReader, snapshotMagic } from "../state/catalog/snapshot/snapshot.ts";
-import { Tables } from "../state/catalog/tables/tables.ts";
-import { Watches } from "../state/catalog/tables/watch.ts";
+import { type Bytes, concat, emptyBytes, text } from "../../base/bytes.ts";
+import { messageOf, rejected } from "../../base/errors/errors.ts";
+import { type Encodable, encodePiecesLazily } from "../../formats/codec/msgpack.ts";
+import type { ByteSource } from "../../formats/codec/value-stream.ts";
+import type { Crypto } from "../../ports/crypto.ts";
+import { type ReadFrame, SnapshotReader, snapshotMagic } from "../../state/catalog/snapshot/snapshot.ts";
+import { Tables } from "../../state/catalog/tables/tables.ts";
+import { Watches } from "../../state/catalog/tables/watch.ts";
+import type { ConsulRecord } from "./consul-records.ts";
+import { rowEncoders, stateRecords, tableRecords } from "./write-state.ts";
 
 /** A frame begins with its length, and the heads of a CBOR array and of a string. */
 const magicOffset = 6;

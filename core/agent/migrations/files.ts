@@ -1,7 +1,15 @@
 /** The small files of a data directory. Each earlier form is recognized by its shape. */
 
-import { frameRecord, recordFileName, unframeRecord } from "../agent/bootstrap/record.ts";
-import { initialCheckFields } from "../agent/local/definition.ts";
+import { typeOf } from "../../base/argument-rules.ts";
+import { type Bytes, emptyBytes, strictText, utf8 } from "../../base/bytes.ts";
+import type { JsonObject } from "../../base/types/json.ts";
+import { checkDefinition, serviceDefinition } from "../../config/definitions/defaults.ts";
+import { isRecord } from "../../formats/schema/validate.ts";
+import type { FileStore } from "../../ports/storage.ts";
+import { renameField } from "../../state/catalog/migrations/rename-field.ts";
+import { nodeMaintenanceId, serviceMaintenanceId } from "../../state/catalog/model/check-ids.ts";
+import { frameRecord, recordFileName, unframeRecord } from "../bootstrap/record.ts";
+import { initialCheckFields } from "../local/definition.ts";
 import {
   checkFileJson,
   type PersistedServiceDefaults,
@@ -10,16 +18,8 @@ import {
   parseServiceFile,
   serviceDefaultsFileJson,
   serviceFileJson,
-} from "../agent/local/file-formats.ts";
-import { logMarkerFileName } from "../agent/server/raft/log-marker.ts";
-import { typeOf } from "../base/argument-rules.ts";
-import { type Bytes, emptyBytes, strictText, utf8 } from "../base/bytes.ts";
-import type { JsonObject } from "../base/types/json.ts";
-import { checkDefinition, serviceDefinition } from "../config/definitions/defaults.ts";
-import { isRecord } from "../formats/schema/validate.ts";
-import type { FileStore } from "../ports/storage.ts";
-import { nodeMaintenanceId, serviceMaintenanceId } from "../state/catalog/model/check-ids.ts";
-import { renameField } from "./rename-field.ts";
+} from "../local/file-formats.ts";
+import { logMarkerFileName } from "../server/raft/log-marker.ts";
 
 /**
  * Up to 0.1.0, a registration was our own definition. Its field `key` tells it from Consul's

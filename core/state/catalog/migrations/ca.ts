@@ -1,12 +1,12 @@
 /** The first CAs had only a root certificate and its key. */
 
-import { type Bytes, fromBase64, text } from "../base/bytes.ts";
-import { dayNumber } from "../base/dates/calendar.ts";
-import { AgentError } from "../base/errors/errors.ts";
-import { findBlock } from "../formats/codec/pem.ts";
-import { rootName } from "../state/catalog/apply/connect-ca.ts";
-import type { CaFields, CaRoot } from "../state/catalog/model/ca-records.ts";
-import { defaultCaConfiguration } from "../state/connect/ca-settings.ts";
+import { type Bytes, fromBase64, text } from "../../../base/bytes.ts";
+import { dayNumber } from "../../../base/dates/calendar.ts";
+import { AgentError } from "../../../base/errors/errors.ts";
+import { findBlock } from "../../../formats/codec/pem.ts";
+import { defaultCaConfiguration } from "../../connect/ca-settings.ts";
+import { rootName } from "../apply/connect-ca.ts";
+import type { CaFields, CaRoot } from "../model/ca-records.ts";
 
 /** Adds the fields that a command or a row lacks. A row passes its indexes, which its parts get. */
 export function migrateCa<Ca extends CaFields>(ca: Ca, indexes: object = {}): Ca {

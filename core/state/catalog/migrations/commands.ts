@@ -1,5 +1,5 @@
 /** The fields of commands that had other names, or were missing. */
-import type { Command } from "../state/catalog/model/commands.ts";
+import type { Command } from "../model/commands.ts";
 import { migrateCa } from "./ca.ts";
 import { renameField } from "./rename-field.ts";
 

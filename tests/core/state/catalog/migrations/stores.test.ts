@@ -3,20 +3,20 @@ import { X509Certificate } from "node:crypto";
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { nodeFileSystem, writeGatedFileSystem } from "../../../adapters/ports/node-api/storage/file-system.ts";
-import { openStorage } from "../../../adapters/ports/node-api/storage/storage.ts";
-import { openKeyValueStorage } from "../../../adapters/ports/portable/storage/key-value-storage.ts";
-import type { KeyValueStore } from "../../../adapters/ports/portable/storage/key-value-store.ts";
-import { SqlAlarms } from "../../../adapters/runtimes/edge/sql-alarms.ts";
-import { createRuntime } from "../../../adapters/runtimes/node/runtime.ts";
-import { createRecordStore, frameRecord } from "../../../core/agent/bootstrap/record.ts";
-import { decodeCommand } from "../../../core/agent/server/raft/fsm.ts";
-import { text, utf8 } from "../../../core/base/bytes.ts";
-import { encode } from "../../../core/formats/codec/cbor.ts";
-import type { Storage } from "../../../core/ports/storage.ts";
-import { entryCommand } from "../../../core/protocols/raft/messages.ts";
-import { Catalog } from "../../../core/state/catalog/catalog.ts";
-import { encodeSnapshotFrame, snapshotMagic } from "../../../core/state/catalog/snapshot/snapshot.ts";
+import { nodeFileSystem, writeGatedFileSystem } from "../../../../../adapters/ports/node-api/storage/file-system.ts";
+import { openStorage } from "../../../../../adapters/ports/node-api/storage/storage.ts";
+import { openKeyValueStorage } from "../../../../../adapters/ports/portable/storage/key-value-storage.ts";
+import type { KeyValueStore } from "../../../../../adapters/ports/portable/storage/key-value-store.ts";
+import { SqlAlarms } from "../../../../../adapters/runtimes/edge/sql-alarms.ts";
+import { createRuntime } from "../../../../../adapters/runtimes/node/runtime.ts";
+import { createRecordStore, frameRecord } from "../../../../../core/agent/bootstrap/record.ts";
+import { decodeCommand } from "../../../../../core/agent/server/raft/fsm.ts";
+import { text, utf8 } from "../../../../../core/base/bytes.ts";
+import { encode } from "../../../../../core/formats/codec/cbor.ts";
+import type { Storage } from "../../../../../core/ports/storage.ts";
+import { entryCommand } from "../../../../../core/protocols/raft/messages.ts";
+import { Catalog } from "../../../../../core/state/catalog/catalog.ts";
+import { encodeSnapshotFrame, snapshotMagic } from "../../../../../core/state/catalog/snapshot/snapshot.ts";
 import {
   type Cells,
   databasePath,
@@ -27,11 +27,11 @@ import {
   storageOver,
   storeOver,
   unpack,
-} from "../../data-formats/samples.ts";
-import { readViews } from "../../data-formats/views.ts";
-import { createAgent } from "../../support/embedded.ts";
-import { assert, describe, it, itWithCleanup } from "../../support/harness.ts";
-import { root } from "../../support/system.ts";
+} from "../../../../data-formats/samples.ts";
+import { readViews } from "../../../../data-formats/views.ts";
+import { createAgent } from "../../../../support/embedded.ts";
+import { assert, describe, it, itWithCleanup } from "../../../../support/harness.ts";
+import { root } from "../../../../support/system.ts";
 
 const runtime = createRuntime();
 const logger = { ...runtime.logger, log: () => {} };

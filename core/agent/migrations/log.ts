@@ -1,20 +1,20 @@
 /**
  * Marks the log entries of an early format, because their bytes do not show which rules they need
- * (replay.ts). The mark is part of the command, so a server that gets an entry from the leader
- * applies it in the same way.
+ * (core/state/catalog/migrations/replay.ts). The mark is part of the command, so a server that gets
+ * an entry from the leader applies it in the same way.
  *
  * Servers of an early format cannot talk to today's, so each term belongs to one of the two. The
  * file raft/early-format.json names the format and the last term of that time. It is deleted when
  * the log has no such entry left.
  */
 
-import { type Bytes, text, utf8 } from "../base/bytes.ts";
-import { AgentError } from "../base/errors/errors.ts";
-import type { Term } from "../base/types/ids.ts";
-import { encode, tryDecode } from "../formats/codec/cbor.ts";
-import { isRecord } from "../formats/schema/validate.ts";
-import type { FileStore, LogEntry, RaftStore, StoredLog } from "../ports/storage.ts";
-import { entryCommand } from "../protocols/raft/messages.ts";
+import { type Bytes, text, utf8 } from "../../base/bytes.ts";
+import { AgentError } from "../../base/errors/errors.ts";
+import type { Term } from "../../base/types/ids.ts";
+import { encode, tryDecode } from "../../formats/codec/cbor.ts";
+import { isRecord } from "../../formats/schema/validate.ts";
+import type { FileStore, LogEntry, RaftStore, StoredLog } from "../../ports/storage.ts";
+import { entryCommand } from "../../protocols/raft/messages.ts";
 
 const fileName = "raft/early-format.json";
 const filePattern = /^\{"format":\d(?:,"lastTerm":\d+)?\}$/;

@@ -1,14 +1,14 @@
 /** Stored bytes change only together with the data format. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { MemoryFileStore } from "../../../adapters/ports/portable/storage/memory.ts";
-import { utf8 } from "../../../core/base/bytes.ts";
-import { migrateFiles } from "../../../core/migrations/files.ts";
-import { dataFormat } from "../../../core/version.ts";
-import { samplesDirectory, samplesOf } from "../../data-formats/samples.ts";
-import { expectedState, readStateFiles } from "../../data-formats/state-files.ts";
-import { storedBytes, storedBytesPath } from "../../data-formats/stored-bytes.ts";
-import { assert, describe, it } from "../../support/harness.ts";
+import { MemoryFileStore } from "../../../../../adapters/ports/portable/storage/memory.ts";
+import { migrateFiles } from "../../../../../core/agent/migrations/files.ts";
+import { utf8 } from "../../../../../core/base/bytes.ts";
+import { dataFormat } from "../../../../../core/version.ts";
+import { samplesDirectory, samplesOf } from "../../../../data-formats/samples.ts";
+import { expectedState, readStateFiles } from "../../../../data-formats/state-files.ts";
+import { storedBytes, storedBytesPath } from "../../../../data-formats/stored-bytes.ts";
+import { assert, describe, it } from "../../../../support/harness.ts";
 
 const remedy = 'See "Change stored data" in CONTRIBUTING.md';
 

@@ -1,9 +1,9 @@
 /** The rows of snapshots. Each earlier form is recognized by its shape. */
 
-import { isRecord } from "../formats/schema/validate.ts";
-import type { CaRecord } from "../state/catalog/model/ca-records.ts";
-import { lockDelayMax } from "../state/catalog/tables/lock-delays.ts";
-import type { Tables } from "../state/catalog/tables/tables.ts";
+import { isRecord } from "../../../formats/schema/validate.ts";
+import type { CaRecord } from "../model/ca-records.ts";
+import { lockDelayMax } from "../tables/lock-delays.ts";
+import type { Tables } from "../tables/tables.ts";
 import { migrateCa } from "./ca.ts";
 import { renameField } from "./rename-field.ts";
 

@@ -6,10 +6,10 @@
  *   record:   magic 4 │ length 4 │ crc 4 │ 0 4 │ sequence 8 │ payload │ zeros to a multiple of 8
  */
 
-import { type Bytes, concat } from "../base/bytes.ts";
-import { AgentError } from "../base/errors/errors.ts";
-import { crc32 } from "../formats/codec/checksums.ts";
-import { corruptLogRemedy } from "../ports/storage.ts";
+import { type Bytes, concat } from "../../../../core/base/bytes.ts";
+import { AgentError } from "../../../../core/base/errors/errors.ts";
+import { crc32 } from "../../../../core/formats/codec/checksums.ts";
+import { corruptLogRemedy } from "../../../../core/ports/storage.ts";
 
 const segmentMagic = 0x50435741;
 const recordMagic = 0x5743524c;

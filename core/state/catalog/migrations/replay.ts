@@ -1,19 +1,13 @@
 /** Applies the commands that log.ts has marked, so that they have the effect that they once had. */
 
-import type { LogIndex } from "../base/types/ids.ts";
-import { goQuote } from "../formats/go/text.ts";
-import {
-  deleteIntention,
-  findIntention,
-  intentionBetween,
-  intentionsByExactName,
-  putIntention,
-} from "../state/catalog/apply/intentions.ts";
-import { CommandRejected } from "../state/catalog/model/command-rejected.ts";
-import type { Command, CommandResult } from "../state/catalog/model/commands.ts";
-import type { Tables } from "../state/catalog/tables/tables.ts";
-import { type Intention, type IntentionEnd, sameEnds } from "../state/connect/intentions.ts";
-import { entryRaftIndexes } from "../state/connect/service-intentions.ts";
+import type { LogIndex } from "../../../base/types/ids.ts";
+import { goQuote } from "../../../formats/go/text.ts";
+import { type Intention, type IntentionEnd, sameEnds } from "../../connect/intentions.ts";
+import { entryRaftIndexes } from "../../connect/service-intentions.ts";
+import { deleteIntention, findIntention, intentionBetween, intentionsByExactName, putIntention } from "../apply/intentions.ts";
+import { CommandRejected } from "../model/command-rejected.ts";
+import type { Command, CommandResult } from "../model/commands.ts";
+import type { Tables } from "../tables/tables.ts";
 import { enableHistoryOfAllKeys } from "./rows.ts";
 
 /** Wrote the config entry `service-intentions`, as intentions that have IDs. */
