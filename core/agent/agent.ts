@@ -59,6 +59,7 @@ import type { Change } from "../state/catalog/model/changes.ts";
 import { AgentTls } from "../tls/tls.ts";
 import { proconsulVersion } from "../version.ts";
 import { withDefaultAndRecoveryTokens } from "./acl/acl.ts";
+import { AgentStore } from "./agent-store.ts";
 import { AgentCache } from "./cache/cache.ts";
 import { ChecksDriver } from "./checks/driver.ts";
 import { PluginCheckTypes } from "./checks/plugin-types.ts";
@@ -85,7 +86,6 @@ import { RequestMonitor } from "./requests/requests.ts";
 import { aclCheckedOperatorApis, type Role, type RoleOptions } from "./role.ts";
 import { exposureWarning, missingAgentTokenWarning } from "./security-warnings.ts";
 import type { createServer } from "./server/server.ts";
-import { AgentStore } from "./store.ts";
 import { AgentTokens } from "./tokens.ts";
 import { WarningReporter } from "./warning-reporter.ts";
 

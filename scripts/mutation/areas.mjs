@@ -50,7 +50,7 @@ export const areas = {
       "plugins/cli/lock",
     ],
     tests: [
-      ...["leader/sessions", "leader/lock-delays", "leader/leader", "server/store.test", "local/reboot"].map(
+      ...["leader/sessions", "leader/lock-delays", "leader/leader", "server/server-store", "local/reboot"].map(
         (name) => `core/agent/${name}`,
       ),
       ...["cases", "restoring", "large-effects", "deleted-trees", "sessions"].map((name) => `core/state/catalog/${name}`),
@@ -73,7 +73,7 @@ export const areas = {
       ...["caches", "catalog-resolver", "commands", "intentions", "long-rules", "queries", "resolvers"].map(
         (name) => `core/agent/acl/${name}`,
       ),
-      ...["routing", "secret-map", "service-index", "sharing", "store"].map((name) => `core/agent/acl/${name}`),
+      ...["routing", "secret-map", "service-index", "sharing", "acl-store"].map((name) => `core/agent/acl/${name}`),
       ...["acl/advice", "http/acl-attacks", "http/acl-permissions"].map((name) => `plugins/${name}`),
     ],
   },

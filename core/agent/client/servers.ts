@@ -24,10 +24,10 @@ import { withTimeout } from "../../scheduling/time/with-timeout.ts";
 import type { ServerAvailability } from "../acl/remote-resolver.ts";
 import { probeAvailability } from "./availability.ts";
 import { noServersError, ServerCalls } from "./calls.ts";
+import { ClientStore, type ClientStoreOptions } from "./client-store.ts";
 import { type KnownServer, ServerList } from "./server-list.ts";
 import { candidatesMax, isCurrent, ServerMonitor } from "./server-monitor.ts";
 import { SilenceDetector } from "./silence-detector.ts";
-import { ClientStore, type ClientStoreOptions } from "./store.ts";
 import { WriteMonitor } from "./write-monitor.ts";
 
 export interface ClientRpcStackOptions extends Pick<ClientStoreOptions, "usesViews" | "hasAcls" | "cacheBudget"> {

@@ -18,9 +18,9 @@ import { RefusalLog } from "../../scheduling/limits/refusal-log.ts";
 import { createResponseBudget } from "../../scheduling/limits/response-budget.ts";
 import { Catalog } from "../../state/catalog/catalog.ts";
 import { aclFromResolver } from "../acl/acl.ts";
+import { AclStore } from "../acl/acl-store.ts";
 import { MeasuredResolver } from "../acl/measured-resolver.ts";
 import { serverResolver } from "../acl/secondary-resolver.ts";
-import { AclStore } from "../acl/store.ts";
 import { Bootstrap } from "../bootstrap/bootstrap.ts";
 import type { ClientRpcStack, ClientRpcStackOptions } from "../client/servers.ts";
 import { requireMatchingEventName } from "../events/payload.ts";
@@ -52,8 +52,8 @@ import { RaftNode } from "./raft/raft-node.ts";
 import { RequestAndApplyMetrics } from "./raft/store-metrics.ts";
 import { behindLeaderError } from "./read-barrier.ts";
 import { RequestLimiter } from "./request-limiter.ts";
+import { createQueryCache, ServerStore } from "./server-store.ts";
 import { SingleBootstrap } from "./single-bootstrap.ts";
-import { createQueryCache, ServerStore } from "./store.ts";
 
 /** The parts with which a server talks to other agents. A bundle for the edge has none of them. */
 export interface ServerNetwork {

@@ -17,12 +17,12 @@ import type { ReadOptions, WriteOptions } from "../../interfaces/api/store.ts";
 import { clusterHealthCall, configureAutopilotCall, getAutopilotConfigCall } from "../../interfaces/endpoints/autopilot.ts";
 import type { Catalog } from "../../state/catalog/catalog.ts";
 import type { AutopilotRecord, AutopilotSettings } from "../../state/catalog/model/records.ts";
-import type { ClientStore } from "../client/store.ts";
+import type { ClientStore } from "../client/client-store.ts";
 import type { ClusterHealthMonitor } from "../leader/health.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
 import { isLeaderInDoubt, type PeerCalls } from "./peer-calls.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
-import type { ServerStore } from "./store.ts";
+import type { ServerStore } from "./server-store.ts";
 
 export interface AutopilotOperationsOptions {
   readonly config: Pick<AgentConfig, "datacenter">;

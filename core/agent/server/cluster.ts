@@ -15,7 +15,7 @@ import { gossipApi, type Members } from "../members/members.ts";
 import type { DatacenterRouter } from "./datacenters.ts";
 import { isLeaderInDoubt, type PeerCalls } from "./peer-calls.ts";
 import type { RaftNode } from "./raft/raft-node.ts";
-import type { ServerStore } from "./store.ts";
+import type { ServerStore } from "./server-store.ts";
 
 export interface ClusterOptions {
   readonly nodeId: NodeId;

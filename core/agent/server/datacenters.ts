@@ -36,8 +36,8 @@ import type { MemberEventKind } from "../../protocols/serf/members.ts";
 import type { Pool } from "../../protocols/serf/pool.ts";
 import { singleTurnBytesMax } from "../../scheduling/limits/work-limits.ts";
 import type { ServerAvailability } from "../acl/remote-resolver.ts";
+import { blockingCallTimeout, type ClientStore } from "../client/client-store.ts";
 import type { ClientRpcStack, ClientRpcStackOptions } from "../client/servers.ts";
-import { blockingCallTimeout, type ClientStore } from "../client/store.ts";
 import { serverOf } from "../members/servers.ts";
 
 export interface DatacenterRouterOptions {

@@ -1,7 +1,7 @@
 /**
  * The requests between the servers of a cluster over core/protocols/peers, and their format, CBOR.
  *
- *   follower ──write, writePiece, readIndex, renewSession──► leader          answered by store.ts
+ *   follower ──write, writePiece, readIndex, renewSession──► leader          answered by server-store.ts
  *   follower ──failedMembers───────────────────────────────► leader          failed-members.ts
  *   leader   ──claim───────────────────────────────────────► a new server    before it is added (core/agent/leader/autopilot.ts)
  *   initiator ─bootstrap───────────────────────────────────► the others      core/agent/bootstrap

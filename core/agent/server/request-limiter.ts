@@ -4,8 +4,8 @@
  *
  *   RPC on the server port           listener.ts
  *   gRPC                             plugins/grpc/server.ts
- *   this agent's HTTP, DNS, plugins  core/agent/store.ts, rpc.ts
- *   a write from a follower          store.ts
+ *   this agent's HTTP, DNS, plugins  core/agent/agent-store.ts, rpc.ts
+ *   a write from a follower          server-store.ts
  *
  * Raft, autopilot and the leader's routines pass none of these, so they are never limited.
  */

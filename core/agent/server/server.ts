@@ -2,7 +2,7 @@
  * The server role: starts, connects and stops the components that assemble.ts builds.
  *
  *   raft/               the Raft node, its state machine, and recovery
- *   store.ts            reads and writes of the catalog; forward.ts sends them to the leader
+ *   server-store.ts     reads and writes of the catalog; forward.ts sends them to the leader
  *   listener.ts         the server port; rpc.ts has its methods
  *   request-limiter.ts  the rate limits for reads and writes
  *   peer-*.ts           requests to the other servers of the cluster

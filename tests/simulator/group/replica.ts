@@ -7,7 +7,7 @@
  *
  * A write is answered when it is applied here. A default read is answered at once while the lease
  * holds and the leader has applied its barrier, and a consistent read after the driver's read
- * index. core/agent/server/store.ts does the same, and also forwards requests to the leader.
+ * index. core/agent/server/server-store.ts does the same, and also forwards requests to the leader.
  */
 import { Leader } from "../../../core/agent/leader/leader.ts";
 import { SessionExpiry } from "../../../core/agent/leader/sessions.ts";

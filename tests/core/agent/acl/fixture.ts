@@ -4,11 +4,11 @@
  */
 import { createCrypto } from "../../../../adapters/ports/node-api/crypto.ts";
 import { aclFromResolver } from "../../../../core/agent/acl/acl.ts";
+import { AclStore } from "../../../../core/agent/acl/acl-store.ts";
 import { CatalogResolver } from "../../../../core/agent/acl/catalog-resolver.ts";
-import { AclStore } from "../../../../core/agent/acl/store.ts";
 import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
 import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
-import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/store.ts";
+import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/server-store.ts";
 import { utf8 } from "../../../../core/base/bytes.ts";
 import type { AclConfig } from "../../../../core/config/acl.ts";
 import type { AclApi } from "../../../../core/interfaces/api/acl.ts";

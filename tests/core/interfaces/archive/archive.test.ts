@@ -5,7 +5,7 @@
 import { compression } from "../../../../adapters/ports/node-api/compression.ts";
 import { createCrypto } from "../../../../adapters/ports/node-api/crypto.ts";
 import type { Leader } from "../../../../core/agent/leader/leader.ts";
-import type { ServerStore } from "../../../../core/agent/server/store.ts";
+import type { ServerStore } from "../../../../core/agent/server/server-store.ts";
 import { type Bytes, concat, piecesOf, readWhole, utf8 } from "../../../../core/base/bytes.ts";
 import { AgentError, messageOf } from "../../../../core/base/errors/errors.ts";
 import type { SavedSnapshot } from "../../../../core/interfaces/api/archive.ts";

@@ -4,8 +4,8 @@
  */
 
 import { ServerCalls } from "../../../../core/agent/client/calls.ts";
+import { ClientStore } from "../../../../core/agent/client/client-store.ts";
 import { ServerList } from "../../../../core/agent/client/server-list.ts";
-import { ClientStore } from "../../../../core/agent/client/store.ts";
 import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
 import { AgentError } from "../../../../core/base/errors/errors.ts";
 import type { AgentConfig } from "../../../../core/config/config.ts";

@@ -6,7 +6,7 @@
 import { QueryCache } from "../../../../core/agent/server/blocking-queries.ts";
 import { decodeRequest, encodeRequest, type ServerRequest } from "../../../../core/agent/server/peer-requests.ts";
 import { RequestAndApplyMetrics } from "../../../../core/agent/server/raft/store-metrics.ts";
-import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/store.ts";
+import { ServerStore, type ServerStoreOptions } from "../../../../core/agent/server/server-store.ts";
 import { utf8 } from "../../../../core/base/bytes.ts";
 import { AgentError, type ErrorCode, leadershipLostMessage } from "../../../../core/base/errors/errors.ts";
 import { decode, encode } from "../../../../core/formats/codec/cbor.ts";

@@ -1,5 +1,5 @@
+import { AgentStore } from "../../../core/agent/agent-store.ts";
 import type { RequestAdmission } from "../../../core/agent/role.ts";
-import { AgentStore } from "../../../core/agent/store.ts";
 import type { StoreApi } from "../../../core/interfaces/api/store.ts";
 import { noMetrics } from "../../../core/ports/telemetry.ts";
 import { assert, describe, it } from "../../support/harness.ts";
