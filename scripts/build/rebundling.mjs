@@ -1,5 +1,5 @@
 // Users pass dist/ through their own bundlers, which replace or warn about every import that they
-// cannot follow. tests/targets/bundlers.test.ts runs those bundlers.
+// cannot follow. tests/targets/long/bundlers.test.ts runs those bundlers.
 import { isBuiltin } from "node:module";
 
 /**

@@ -9,11 +9,11 @@ export const areas = {
     sources: ["wal", "wal-batch", "wal-log", "wal-mark", "wal-tear", "raft-store", "snapshot-file", "snapshot-files"].map(
       (name) => `adapters/ports/portable/storage/${name}.ts`,
     ),
-    tests: ["adapters/ports/portable/wal", "adapters/ports/portable/snapshot-file", "runtimes/storage"],
+    tests: ["adapters/ports/portable/wal", "adapters/ports/portable/snapshot-file", "runtimes/quick/storage"],
   },
   raft: {
     sources: ["core/protocols/raft"],
-    // Not the simulation in core/protocols/raft/cluster, which is no part of `npm test`.
+    // Not the simulation in core/protocols/raft/slow/cluster, which is no part of `npm test`.
     tests: [
       ...["by-hand", "cannot-write", "cases", "conflict", "driver", "group", "hostile", "log"].map(
         (name) => `core/protocols/raft/${name}`,

@@ -5,6 +5,9 @@ import { runtimeNames } from "../setup/runtimes.mjs";
 
 const tiers = ["default", "all", "long"];
 
+/** The patterns in this file know a test by its name without the folder of its tier. */
+const plain = (name) => name.replace(/\/(?:quick|slow|long)\//, "/");
+
 /** These tests need the executable that the variable RECENT_CONSUL names. */
 const ofRecentConsul = /^interop\/recent-consul\//;
 
@@ -182,7 +185,7 @@ const ciTests = [
   // What operators and applications use most.
   { names: ["clusters/doctor", "program/reload", "program/client-shutdown"] },
   // The contracts of the ports. The default tier has already run them on Node.
-  { names: ["runtimes/runtimes", "runtimes/tls", "runtimes/storage", "runtimes/http-limits"], runtimes: ["bun", "deno"] },
+  { names: ["runtimes", "tls", "storage", "http-limits"].map((name) => `runtimes/quick/${name}`), runtimes: ["bun", "deno"] },
 ];
 
 /**
@@ -230,7 +233,7 @@ function ciTestJobs(tests, options) {
 }
 
 function tierTestJobs(tests, { tier, filters, runtime, watch }) {
-  const rowByTest = new Map(tests.map((test) => [test, rows.findIndex(({ files }) => files.test(test))]));
+  const rowByTest = new Map(tests.map((test) => [test, rows.findIndex(({ files }) => files.test(plain(test)))]));
   const unknown = tests.find((test) => rowByTest.get(test) === -1);
   if (unknown !== undefined) throw new Error(`tests/${unknown}.test.ts is in no tier; add a row to scripts/testing/tiers.mjs`);
   const reaches = (first) => first !== undefined && tiers.indexOf(first) <= tiers.indexOf(tier);
@@ -263,7 +266,7 @@ const gateJob = (gate, runtime) => ({ title: `check ${gate}`, gate, runtime, tim
 
 function timeoutOf({ name, isUnit }, tier) {
   if (tier === "long") return timeouts.long;
-  if (downloads.test(name)) return timeouts.download;
+  if (downloads.test(plain(name))) return timeouts.download;
   return isUnit ? timeouts.unit : timeouts.process;
 }
 
@@ -272,19 +275,19 @@ function testJob(suite, runtime, tier) {
     ...suite,
     title: `${suite.name} (${runtime})`,
     runtime,
-    runner: drivenByNode.test(suite.name) ? "node" : runtime,
-    programs: mixesRuntimes.test(suite.name) ? runtimeNames : [runtime],
-    needsRecentConsul: ofRecentConsul.test(suite.name),
-    downloads: downloads.test(suite.name),
+    runner: drivenByNode.test(plain(suite.name)) ? "node" : runtime,
+    programs: mixesRuntimes.test(plain(suite.name)) ? runtimeNames : [runtime],
+    needsRecentConsul: ofRecentConsul.test(plain(suite.name)),
+    downloads: downloads.test(plain(suite.name)),
     timeoutSeconds: timeoutOf(suite, tier),
     env: { TEST_TIER: tier },
   };
 }
 
 function executableJobs(suite, tier) {
-  const isOfRelease = tier === "long" && ofReleasedExecutable.test(suite.name);
+  const isOfRelease = tier === "long" && ofReleasedExecutable.test(plain(suite.name));
   return runtimeNames
-    .filter((name) => ofExecutables.test(suite.name) || (isOfRelease && name === "bun"))
+    .filter((name) => ofExecutables.test(plain(suite.name)) || (isOfRelease && name === "bun"))
     .map((name) => testJob(suite, name, tier))
     .map((job) => ({
       ...job,

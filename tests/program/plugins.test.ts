@@ -93,7 +93,7 @@ describe("the guide to plugins", () => {
     guide.take("hosts.mjs"); // tests/embedded/plugin-dns.test.ts runs it
     // tests/program/plugin-commands.test.ts runs these.
     for (const text of ["count.mjs", "$ consul kv put", "$ export"]) guide.take(text);
-    // tests/docs/guides.test.ts runs these.
+    // tests/docs/long/guides.test.ts runs these.
     for (const text of ["file-age.mjs", "backup.hcl", "$ touch", "$ kill"]) guide.take(text);
     guide.assertAllTaken();
   });

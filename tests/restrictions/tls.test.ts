@@ -1,6 +1,6 @@
 /**
  * The effects of the block `tls` on a running agent. precedence.test.ts has the other ways to write
- * its keys, and runtimes/tls.test.ts the attacks on an agent that verifies everything.
+ * its keys, and runtimes/quick/tls.test.ts the attacks on an agent that verifies everything.
  */
 import { once } from "node:events";
 import { Duplex } from "node:stream";

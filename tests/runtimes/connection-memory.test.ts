@@ -1,4 +1,4 @@
-/** The charges of each listener. tests/program/hostile-peers.test.ts measures their effect. */
+/** The charges of each listener. tests/program/long/hostile-peers.test.ts measures their effect. */
 import { Buffer } from "node:buffer";
 import { createHttpServer } from "../../adapters/ports/node-api/http/http-server.ts";
 import { ConnectionAdmission } from "../../adapters/ports/node-api/net/admission.ts";

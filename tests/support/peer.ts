@@ -21,7 +21,7 @@ export function findPeer(name: PeerName): Found {
 
 /**
  * The executable of Consul 2.1 or 1.21 that the variable RECENT_CONSUL names. No package registry
- * has these, so it may be missing on CI, too. Only tests/interop/recent-consul may call this.
+ * has these, so it may be missing on CI, too. Only tests/interop/long/recent-consul may call this.
  */
 export function findRecentConsul(): Found {
   const path = process.env["RECENT_CONSUL"];

@@ -11,8 +11,8 @@
  *
  * Roles: follower → preCandidate → candidate → leader, see election.ts.
  *
- * Invariants, checked by `validate()` and by tests/core/protocols/raft/cluster.test.ts over whole
- * clusters:
+ * Invariants, checked by `validate()` and by tests/core/protocols/raft/slow/cluster.test.ts over
+ * whole clusters:
  *  - There is at most one leader per term. A server's term never falls, and it votes once per term.
  *  - A leader holds every committed entry. Two logs that agree at an entry agree on all before it.
  *  - A server sends no message of a term before it has stored that term durably. It acknowledges

@@ -1,0 +1,19 @@
+/**
+ * Each command line works on its own agent. Exit codes, standard output and effects must be equal.
+ * Errors are not compared, because ours also say what to do.
+ */
+import { describe } from "../../../support/harness.ts";
+import { findRecentConsul } from "../../../support/peer.ts";
+import { compareAgents } from "../../differential/compare-agents.ts";
+
+const found = findRecentConsul();
+const acl = 'acl { enabled = true tokens { initial_management = "root" default = "root" } }';
+
+describe("commands compared with a recent Consul", { skip: "missing" in found && found.missing }, () => {
+  compareAgents({
+    consul: "path" in found ? found.path : "",
+    cases: "recent-consul/commands.txt",
+    flags: [`-hcl=${acl}`, "-hcl=ports { grpc_tls = -1 }"],
+    ignored: /--- stderr\n[\s\S]*|(?<=Hash: +)\w+|(?<=(?:Create|Modify) Index: +|snapshot to index )\d+/g,
+  });
+});

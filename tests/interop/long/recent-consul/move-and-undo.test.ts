@@ -1,0 +1,4 @@
+import { findRecentConsul } from "../../../support/peer.ts";
+import { describeMoveAndUndo } from "../../move-and-undo.ts";
+
+describeMoveAndUndo(findRecentConsul());

@@ -1,0 +1,4 @@
+import { findPeer } from "../../support/peer.ts";
+import { describeTwoDatacenters } from "../two-datacenters.ts";
+
+describeTwoDatacenters(findPeer("consul"));

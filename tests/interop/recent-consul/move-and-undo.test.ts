@@ -1,4 +1,0 @@
-import { findRecentConsul } from "../../support/peer.ts";
-import { describeMoveAndUndo } from "../move-and-undo.ts";
-
-describeMoveAndUndo(findRecentConsul());
