@@ -23,6 +23,12 @@ export function withoutGrowth(
   return shortened !== command && !catalog.isGrownBy(shortened) ? shortened : undefined;
 }
 
+/** Keeps an operator from deleting more data while an earlier deletion has yet to take effect. */
+export function remedyUnlessFreeing(catalog: Pick<Catalog, "hasUnsweptKeys">, remedy: string): string {
+  if (!catalog.hasUnsweptKeys) return remedy;
+  return "Deleted keys count until the snapshots and reads that are under way have ended, so try again";
+}
+
 /** History keeps deleted records: if it could fill a budget, deleting would free nothing. */
 export function limitRetention(retention: Retention, bytesMax: number): Retention {
   return {

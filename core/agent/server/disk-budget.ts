@@ -39,7 +39,7 @@ import {
 import type { Catalog } from "../../state/catalog/catalog.ts";
 import type { Retention } from "../../state/catalog/model/changes.ts";
 import type { Command } from "../../state/catalog/model/commands.ts";
-import { BudgetLog, limitRetention, updateBudgetWarnings, withoutGrowth } from "./budget.ts";
+import { BudgetLog, limitRetention, remedyUnlessFreeing, updateBudgetWarnings, withoutGrowth } from "./budget.ts";
 
 const mebibyte = 1024 * 1024;
 /**
@@ -72,7 +72,7 @@ export interface DiskBudgetOptions {
   readonly metrics: Metrics;
   readonly nodeId: NodeId;
   readonly nodeName: string;
-  readonly catalog: Pick<Catalog, "isGrownBy" | "keyAndSessionBytes">;
+  readonly catalog: Pick<Catalog, "hasUnsweptKeys" | "isGrownBy" | "keyAndSessionBytes">;
   /** The size that a snapshot would have now. */
   readonly stateBytes: () => number;
   /** The size of the commands that are proposed and not applied yet. */
@@ -180,7 +180,7 @@ export class DiskBudget {
     const shortened = withoutGrowth(catalog, command, "disk");
     if (shortened !== undefined) return shortened;
     const refused = isGrowing ? "writes that add data are refused" : "this write is refused, although it adds no data";
-    throw this.#refuse(growth, missing, `to have room for snapshots, so ${refused}. ${remedy}`);
+    throw this.#refuse(growth, missing, `to have room for snapshots, so ${refused}. ${remedyUnlessFreeing(catalog, remedy)}`);
   }
 
   /** Call this once a second, on every server. */

@@ -31,7 +31,7 @@ import { countedSizes, inMebibytes } from "../../state/capacity/requirements.ts"
 import type { Catalog } from "../../state/catalog/catalog.ts";
 import type { Retention } from "../../state/catalog/model/changes.ts";
 import type { Command } from "../../state/catalog/model/commands.ts";
-import { BudgetLog, limitRetention, updateBudgetWarnings, withoutGrowth } from "./budget.ts";
+import { BudgetLog, limitRetention, remedyUnlessFreeing, updateBudgetWarnings, withoutGrowth } from "./budget.ts";
 
 const { warning: warningShare, full: fullShare } = memoryUsageThresholds;
 /** Garbage is collected at this share of the budget, because some engines know no limit. */
@@ -76,7 +76,7 @@ export interface MemoryBudgetOptions {
   readonly warnings?: WarningSink | undefined;
   readonly metrics: Metrics;
   readonly cacheBudget: Pick<CacheBudget, "bytes" | "trim">;
-  readonly catalog: Pick<Catalog, "estimatedSnapshotBytes" | "isGrownBy" | "unsharedBytes">;
+  readonly catalog: Pick<Catalog, "estimatedSnapshotBytes" | "hasUnsweptKeys" | "isGrownBy" | "unsharedBytes">;
   /** The size of Raft's log in memory. It does not count, because no deletion makes it smaller. */
   readonly logBytes: () => number;
   /** The memory of connections. It does not count, or any caller could have writes refused. */
@@ -100,6 +100,8 @@ export class MemoryBudget {
   /** The total that the runtime reported at the last measurement or collection. */
   #reportedBytes = 0;
   #mayHaveShrunk = false;
+  /** Whether the last collection could not free the keys of a deleted tree yet. */
+  #hadUnsweptKeys = false;
   /** Whether the last collection left no memory to borrow. */
   #isProcessFull = false;
   #collectedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -224,7 +226,8 @@ export class MemoryBudget {
 
   #isFull(): boolean {
     if (shareOf(this.#live, this.#budget) < fullShare) return false;
-    if (this.#mayHaveShrunk && this.#mayCollect()) this.#collect();
+    const hasSwept = this.#hadUnsweptKeys && !this.#options.catalog.hasUnsweptKeys;
+    if ((this.#mayHaveShrunk || hasSwept) && this.#mayCollect()) this.#collect();
     return shareOf(this.#live, this.#budget) >= fullShare;
   }
 
@@ -232,7 +235,7 @@ export class MemoryBudget {
   #refuse(): string {
     this.#options.metrics.counter("memory.refused_writes").add(1);
     const { used, limit } = this.#tightest();
-    const advice = this.#options.isEstimated ? fixedLimitRemedy : remedy;
+    const advice = remedyUnlessFreeing(this.#options.catalog, this.#options.isEstimated ? fixedLimitRemedy : remedy);
     return `its data takes ${inMebibytes(used)} of the ${inMebibytes(limit)} that it can hold, so writes that add data are refused. ${advice}`;
   }
 
@@ -274,7 +277,8 @@ export class MemoryBudget {
     if (catalog.unsharedBytes.values < bytesMax || (command.kind !== "kv" && command.kind !== "txn")) return;
     if (!catalog.isGrownBy(command)) return;
     metrics.counter("memory.refused_writes").add(1);
-    throw insufficient(`its keys take ${inMebibytes(bytesMax)}, and more would not fit into a snapshot. Delete keys`);
+    const advice = remedyUnlessFreeing(catalog, "Delete keys");
+    throw insufficient(`its keys take ${inMebibytes(bytesMax)}, and more would not fit into a snapshot. ${advice}`);
   }
 
   #admitRestore(): void {
@@ -313,6 +317,7 @@ export class MemoryBudget {
     this.#isProcessFull = shareOf(used, processBytesMax(this.#limits)) >= 1;
     this.#grown = 0;
     this.#mayHaveShrunk = false;
+    this.#hadUnsweptKeys = this.#options.catalog.hasUnsweptKeys;
     this.#log();
   }
 

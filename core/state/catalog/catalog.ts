@@ -115,7 +115,12 @@ export class Catalog {
    * It runs inside the state machine, so it must be quick, and must not throw.
    */
   readonly observers: Set<(effects: readonly RecordChange[]) => void> = new Set();
-  #tables = new Tables(this.watches);
+  /**
+   * Called when {@link sweep} may have new work, because a snapshot or a long read has ended. That
+   * can happen during a command, so it must not sweep at once.
+   */
+  onSweepable: (() => void) | undefined;
+  #tables = this.#createTables();
   /** Log index of the last command applied. */
   #logIndex: LogIndex = 0;
   /**
@@ -378,6 +383,15 @@ export class Catalog {
     return this.#tables.history.catchUp(sweptPerCommand) || this.#tables.kv.sweep(sweptPerCommand);
   }
 
+  /** Whether keys of deleted trees still take memory, and count towards the catalog's size. */
+  get hasUnsweptKeys(): boolean {
+    return this.#tables.kv.hasUnsweptKeys;
+  }
+
+  #createTables(): Tables {
+    return new Tables(this.watches, () => this.onSweepable?.());
+  }
+
   #replay(index: LogIndex, command: MarkedCommand): CommandResult {
     return replayMarked(this.#tables, index, command, (current) => this.#apply(index, current, false));
   }
@@ -480,7 +494,7 @@ export class Catalog {
   #restore(command: RestoreCommand): CommandResult {
     if ("onlyIfNew" in command && !this.isNew) throw new CommandRejected("Cannot restore: the cluster has state already");
     if (command.kind === "restoreBegin") {
-      this.#restoring = new PendingRestore(command.id, new Tables(this.watches), this.#tables);
+      this.#restoring = new PendingRestore(command.id, this.#createTables(), this.#tables);
       return done;
     }
     const restoring = this.#restoring;
@@ -584,7 +598,7 @@ export class Catalog {
    * methods throw `snapshot-corrupt`, and then leave the state as it was.
    */
   restore(): { push(chunk: Uint8Array): void; finish(): void } {
-    const restored = new Tables(this.watches);
+    const restored = this.#createTables();
     const reader = new SnapshotReader(restored, "trusted", this.#tables);
     let restoring: PendingRestore | undefined;
     return {
@@ -593,7 +607,7 @@ export class Catalog {
         restoring = PendingRestore.resume(
           restoring,
           reader.takeRestoring(),
-          (id) => new PendingRestore(id, new Tables(this.watches), restored),
+          (id) => new PendingRestore(id, this.#createTables(), restored),
         );
       },
       finish: () => {

@@ -81,6 +81,7 @@ export class StateMachine implements SnapshottableFsm {
     this.#metrics = metrics;
     this.#skippedEntries = skippedEntries;
     this.#onSkipped = onSkipped;
+    catalog.onSweepable = () => this.#sweepSoon();
   }
 
   /** Calls `listener` after each command, in the order of the log. */
@@ -139,11 +140,16 @@ export class StateMachine implements SnapshottableFsm {
   }
 
   /**
-   * Frees the memory of deleted keys in short turns, without relying on later commands to do so.
+   * Frees the memory of deleted keys in short turns, without relying on later commands to do so. A
+   * full server refuses writes, so none may follow.
    */
   #sweep(): void {
     this.#snapshotBytes = undefined;
-    if (this.#sweeping || !this.catalog.sweep()) return;
+    if (!this.#sweeping && this.catalog.sweep()) this.#sweepSoon();
+  }
+
+  #sweepSoon(): void {
+    if (this.#sweeping) return;
     this.#sweeping = true;
     runSoon(this.#clock, () => {
       this.#sweeping = false;
@@ -178,12 +184,7 @@ export class StateMachine implements SnapshottableFsm {
 
   capture(): AsyncIterable<Bytes> {
     const estimate = this.catalog.estimatedSnapshotBytes;
-    return givingWay(this.#clock, this.catalog.snapshot(), (bytes) => {
-      this.#setEstimateError(bytes - estimate);
-      // The snapshot has kept the keys that were deleted meanwhile. A full server refuses writes,
-      // so no command may follow that would free them.
-      this.#sweep();
-    });
+    return givingWay(this.#clock, this.catalog.snapshot(), (bytes) => this.#setEstimateError(bytes - estimate));
   }
 
   async restore(content: AsyncIterable<Bytes>): Promise<void> {

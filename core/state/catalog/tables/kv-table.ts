@@ -83,9 +83,17 @@ export class KvTable {
   #nameLength = 0;
   readonly #overlays = new Set<Map<RowId, KvRecord>>();
   readonly #deletedTrees: DeletedTree[] = [];
+  readonly #onSweepable: (() => void) | undefined;
 
-  constructor(journal: Journal) {
+  /** `onSweepable` is called when a reader that may have kept deleted keys is released. */
+  constructor(journal: Journal, onSweepable?: () => void) {
     this.#journal = journal;
+    this.#onSweepable = onSweepable;
+  }
+
+  /** Whether keys of deleted trees still take memory. */
+  get hasUnsweptKeys(): boolean {
+    return this.#deletedTrees.length > 0;
   }
 
   /** The memory of the values, which is outside of the heap. */
@@ -295,7 +303,7 @@ export class KvTable {
         for (const [, index] of tombstones.entriesOf(prefix)) yield index;
       },
       release: () => {
-        this.#overlays.delete(overlay);
+        if (this.#overlays.delete(overlay) && this.hasUnsweptKeys) this.#onSweepable?.();
       },
     };
   }

@@ -99,7 +99,7 @@ export class Tables {
   readonly preparedQueries: ReturnType<typeof preparedQueryTable> = preparedQueryTable(this.journal);
   readonly configEntries: ReturnType<typeof configEntryTable> = configEntryTable(this.journal);
   readonly intentions: ReturnType<typeof intentionTable> = intentionTable(this.journal);
-  readonly kv: KvTable = new KvTable(this.journal);
+  readonly kv: KvTable;
   readonly lockDelays: LockDelays = new LockDelays(this.journal);
   readonly history: KvHistory = new KvHistory();
   readonly changes: ChangeLog;
@@ -131,8 +131,9 @@ export class Tables {
   #isFrozen = false;
   #sharedRows = new UnfilteredListCache();
 
-  constructor(watches: Watches) {
+  constructor(watches: Watches, onSweepable?: () => void) {
     this.#watches = watches;
+    this.kv = new KvTable(this.journal, onSweepable);
     this.changes = new ChangeLog(watches);
   }
 

@@ -4,6 +4,7 @@ import { concat } from "../../../../core/base/bytes.ts";
 import { encode } from "../../../../core/formats/codec/cbor.ts";
 import { entryCommand, entryPiece } from "../../../../core/protocols/raft/messages.ts";
 import { splitIntoPieces } from "../../../../core/protocols/raft/pieces.ts";
+import { captureFsmSnapshot } from "../../../../core/protocols/raft/snapshot-transfer.ts";
 import { Catalog } from "../../../../core/state/catalog/catalog.ts";
 import type { Command } from "../../../../core/state/catalog/model/commands.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -86,6 +87,32 @@ describe("StateMachine", () => {
     await clock.advance(10);
     assert.equal(catalog.sweep(), false);
   });
+
+  /** Each begins to read, and returns the function that ends the reading. */
+  const readers: Readonly<Record<string, (state: StateMachine) => () => unknown>> = {
+    "a completed Raft snapshot": (state) => {
+      const snapshot = captureFsmSnapshot(state);
+      return async () => {
+        for await (const _ of snapshot);
+      };
+    },
+    "an aborted Raft snapshot": (state) => captureFsmSnapshot(state).release,
+    "an operator's snapshot": ({ catalog }) => catalog.snapshot("operator").release,
+    "a long list of keys": ({ catalog }) => (catalog.evaluateLong(allKeys) ?? assert.fail()).release,
+  };
+  for (const [reader, begin] of Object.entries(readers))
+    it(`StateMachine frees the deleted keys that ${reader} has kept, although no further command follows`, async () => {
+      const { state, catalog, clock } = withKeys(Array.from({ length: 3000 }, (_, at) => `k/${at}`));
+      const end = begin(state);
+      const data = encodeCommand({ kind: "kv", op: { op: "deleteTree", prefix: "k/" }, now: 0 });
+      state.apply([{ index: 3001, term: 1, type: entryCommand, data }], 0);
+      await clock.advance(10);
+      assert.equal(catalog.hasUnsweptKeys, true);
+
+      await end();
+      await clock.advance(10);
+      assert.equal(catalog.hasUnsweptKeys, false);
+    });
 });
 
 describe("an entry that cannot be applied", () => {

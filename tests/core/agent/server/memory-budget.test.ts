@@ -206,6 +206,21 @@ describe("MemoryBudget", () => {
     assert.deepEqual(levels, ["warn", "error", "info"]);
   });
 
+  it("a full MemoryBudget advises waiting while a snapshot keeps deleted keys, and recovers when they are freed", () => {
+    const { state, catalog, budget, tickAfter } = server();
+    catalog.apply(1, put("tree/a", ""));
+    const snapshot = catalog.snapshot();
+    catalog.apply(2, { kind: "kv", op: { op: "deleteTree", prefix: "tree/" }, now: 0 });
+    state.live = 90;
+    tickAfter(10_000);
+    assert.throws(() => budget.admit(put("a", ""), 10), { message: /refused\. Deleted keys count until .* so try again$/ });
+
+    snapshot.release();
+    catalog.sweep();
+    Object.assign(state, { live: 40, garbage: 50 });
+    budget.admit(put("a", ""), 10);
+  });
+
   it("a full MemoryBudget admits only commands that add no data, and truncates failing check output", () => {
     const { state, catalog, budget, tickAfter } = server();
     for (const command of [put("a", "12"), web("passing", "ok")]) catalog.apply(catalog.lastIndex + 1, command);
