@@ -11,6 +11,7 @@ import { toJsonSchema } from "@valibot/to-json-schema";
 import * as v from "valibot";
 import { z } from "zod";
 import { aclConfig, hcl, managementSecret, tokenWith } from "../support/acl.ts";
+import { aclApi, trustedLogin } from "../support/acl-api.ts";
 import {
   assertFails,
   type Consul,
@@ -196,6 +197,19 @@ describe("values and secrets in consul apply and consul dump", () => {
     assert.match(stderr, /^Warning: the dump is incomplete, .* policies, /m);
     assert.equal(code, 0);
     await assertFails(as("")("dump", temporaryFolder()), /Nothing was written/);
+  });
+});
+
+describe("consul apply -prune", () => {
+  it("consul apply -prune refuses to delete a role that a binding rule outside the directory names", async () => {
+    await using agent = await createAgent({ config: aclConfig });
+    const consul = consulAt(String(agent.url), managementSecret);
+    const directory = directoryWith("bound", { "kv/bound": "", "roles/bound.json": {} });
+    await summaryOf(consul("apply", directory));
+    await trustedLogin(aclApi(agent.fetch), "ci", { BindType: "role", BindName: "bound" });
+
+    editFiles(directory, { roles: null });
+    await assertFails(consul("apply", "-prune", directory), /role bound, because it is used by: binding-rule ci: role bound/);
   });
 });
 

@@ -188,6 +188,32 @@ describe("logins at a client agent", () => {
     }
   });
 
+  for (const BindType of ["policy", "role"]) {
+    const addRule = (method: Json, BindName: string) =>
+      manage(client, "PUT acl/binding-rule", { AuthMethod: method.Name, BindType, BindName, Selector: "value.name == guest" });
+
+    it(`a login is denied while the ${BindType} of a matching binding rule is missing, although another rule grants access`, async () => {
+      const { method } = await createMethod();
+      const rule = await addRule(method, "limits");
+      const denial = new RegExp(
+        `^(?!.*limits).*Permission denied: the ${BindType} of the binding rule ${rule.ID} does not exist`,
+      );
+      assert.match(await logIn(method, { sub: "guest" }), denial);
+      assert.equal(await mayWrite(await logIn(method, { sub: "ann" }), "service", "web"), true);
+
+      const record = await manage(client, `PUT acl/${BindType}`, { Name: "Limits" });
+      assert.equal(await mayWrite(await logIn(method, { sub: "guest" }), "service", "web"), true);
+      await manage(client, `PUT acl/${BindType}/${record.ID}`, { Name: "renamed" });
+      assert.match(await logIn(method, { sub: "guest" }), denial);
+    });
+
+    it(`a login skips a missing ${BindType} whose name comes from a claim`, async () => {
+      const { method } = await createMethod();
+      await addRule(method, `team-\${value.name}`);
+      assert.equal(await mayWrite(await logIn(method, { sub: "guest" }), "service", "web"), true);
+    });
+  }
+
   it("the node identity of a global login token applies only in the datacenter of the login", async () => {
     const { method } = await createMethod({ TokenLocality: "global" }, { BindType: "node", BindName: "n1" });
     const token = await logIn(method);

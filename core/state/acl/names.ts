@@ -36,3 +36,12 @@ export function validateTemplatedPolicy({
 /** What servers store as the `TokenNameFormat` of an auth method that has none. */
 // biome-ignore lint/suspicious/noTemplateCurlyInString: these are variables of the format
 export const defaultTokenNameFormat = "${auth_method_type}-${auth_method_name}";
+
+/**
+ * The policy or role without which a binding rule denies the login. A name with a variable is not
+ * required, because a record may exist for only some of its values.
+ */
+export function recordRequiredBy({ bindType, bindName }: { readonly bindType: string; readonly bindName: string }) {
+  if ((bindType !== "policy" && bindType !== "role") || bindName.includes("${")) return undefined;
+  return { table: bindType === "policy" ? "policies" : "roles", name: bindName } as const;
+}

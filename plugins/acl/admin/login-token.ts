@@ -4,6 +4,7 @@ import { rejected } from "../../../core/base/errors/errors.ts";
 import { jsonStringMap } from "../../../core/formats/go/json-write.ts";
 import { AgentError, type Crypto, deepEqual } from "../../../core/interfaces/plugin/mod.ts";
 import { unknownTokenError } from "../../../core/state/acl/denial.ts";
+import { recordRequiredBy } from "../../../core/state/acl/names.ts";
 import type { UnindexedAclRecord } from "../../../core/state/catalog/model/acl-records.ts";
 import { newToken } from "../../shared/acl-tokens.ts";
 import { findByName, findRecord } from "../records.ts";
@@ -15,7 +16,8 @@ import { normalizeRuleSources, resolveLinks } from "./sources.ts";
 const metaLengthMax = 4096;
 
 /**
- * Rejects with `permission-denied` if the method is unknown or would grant the bearer nothing.
+ * Rejects with `permission-denied` if the method is unknown, would grant the bearer nothing, or
+ * lacks a policy or role that a matching rule requires.
  */
 export async function buildLoginToken(
   options: DraftDependencies,
@@ -33,6 +35,15 @@ export async function buildLoginToken(
   // Verifying may take seconds, in which an operator may have changed the auth method or its rules.
   if (!deepEqual({ method, rules }, readMethodAndRules()))
     throw rejected("Cannot log in: the auth method has just changed. Try again");
+
+  // The missing record may be the one that denies. Its name is hidden, as it needs `acl:read`.
+  for (const rule of bound.rules) {
+    const required = recordRequiredBy(rule);
+    if (required === undefined || findByName(options, required.table, required.name) !== undefined) continue;
+    throw new AgentError("permission-denied", {
+      message: `Permission denied: the ${rule.bindType} of the binding rule ${rule.id} does not exist. An operator must create it, or update or delete the rule`,
+    });
+  }
 
   const isLocal = method.tokenLocality !== "global";
   const existing = (table: "policies" | "roles") =>

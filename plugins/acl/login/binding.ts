@@ -17,7 +17,11 @@ import { interpolate, variablesOf } from "./variables.ts";
 export type BindingRule = Omit<UnindexedAclRecord<"bindingRules">, "id" | "description">;
 export type BindingRuleWithId = BindingRule & { readonly id: string };
 type Schema = Pick<AuthMethodValidator, "fields" | "variables">;
-export type Bindings = RuleSources & { readonly roles: readonly PolicyOrRoleLink[] };
+export type Bindings = RuleSources & {
+  readonly roles: readonly PolicyOrRoleLink[];
+  /** The rules that have matched. */
+  readonly rules: readonly BindingRuleWithId[];
+};
 
 /** A rule after its variables were replaced. */
 interface Target {
@@ -69,7 +73,8 @@ export function* applyBindingRules(
 ): Steps<Bindings> {
   const variables = lowerCased(variablesOf(method, attributes));
   const targets = new Map<string, Target>();
-  for (const rule of yield* filterInSteps(rules, (each) => selects(each, method, attributes))) {
+  const matching = yield* filterInSteps(rules, (each) => selects(each, method, attributes));
+  for (const rule of matching) {
     const subject = `${goQuote(rule.bindType)} bind name for bind target`;
     const target = targetOf(rule, variables, (reason) => throwRejected(`cannot compute ${subject}: ${reason}`));
     if (validTargets.get(target.type)?.(target) !== true)
@@ -78,6 +83,7 @@ export function* applyBindingRules(
   }
   const of = (type: string): Target[] => [...targets.values()].filter((target) => target.type === type);
   return {
+    rules: matching,
     serviceIdentities: of("service").map(({ name }) => ({ service: name, datacenters: [] })),
     nodeIdentities: of("node").map(({ name }) => ({ node: name, datacenter })),
     roles: of("role").map(({ name }) => ({ id: "", name })),

@@ -1,6 +1,7 @@
 /**
  * Refuses to delete a policy or role that is in use. Restoring its file would repair nothing,
- * because links are by ID, and it would get a new one.
+ * because links are by ID, and it would get a new one. A binding rule without its policy or role
+ * would deny logins.
  */
 
 import { foldCase } from "../../../core/base/text/names.ts";
@@ -24,8 +25,12 @@ export async function refuseBrokenLinks(datacenters: Datacenters, changes: reado
   const problems: string[] = [];
   for (const deletion of deletions) {
     const { kind, name, before } = deletion;
-    const linkedRoles = otherRoles.filter(({ needs }) => needs?.includes(idOf(kind, before?.renamedTo ?? name)));
-    const links = [...linkedRoles.map((role) => idOf(roles, role.name)), ...(await linkedTokens(datacenters, deletion, rules))];
+    const needsIt = ({ needs }: Resource) => needs?.includes(idOf(kind, before?.renamedTo ?? name));
+    const links = [
+      ...otherRoles.filter(needsIt).map((role) => idOf(roles, role.name)),
+      ...rules.filter(needsIt).map((rule) => idOf(bindingRules, rule.name)),
+      ...(await linkedTokens(datacenters, deletion, rules)),
+    ];
     if (links.length === 0) continue;
 
     const others = links.length > linksShownMax ? ` and ${links.length - linksShownMax} more` : "";

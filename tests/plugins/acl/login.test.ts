@@ -128,6 +128,7 @@ describe("a login with a JWT", () => {
     const rules = ["service", "service", "node", "role", "policy"].map((bindType) => ruleOf({ bindType, bindName: name }));
     rules.push(ruleOf({ bindType: "templated-policy", bindName: "builtin/node", bindVariable: name }));
     assert.deepEqual(await methodOf("jwt", config).bind(issuer.sign({ ...valid, sub: "Ann" }), rules), {
+      rules,
       serviceIdentities: [{ service: "ann", datacenters: [] }],
       nodeIdentities: [{ node: "ann", datacenter: "dc1" }],
       roles: [{ id: "", name: "ann" }],
