@@ -154,13 +154,14 @@ export interface CheckedBackup {
  * Verifies an archive, and its rows as a restore would, in one pass. Of a file that Consul wrote,
  * only the checksums count: it is a good backup of Consul, even if Proconsul cannot restore it.
  */
-export async function verifyBackup(crypto: Crypto, archive: ArchiveSource): Promise<CheckedBackup> {
+export async function verifyBackup(crypto: Crypto, archive: ArchiveSource, visit?: (row: Row) => void): Promise<CheckedBackup> {
   const reader = new SnapshotReader(new Tables(new Watches()), "check-only");
   const entries = new EntriesUnsupportedByConsul18();
   const unreadableKeys = new KeysUnreadableByConsul();
   const check = (row: Row, lastIndex: LogIndex): void => {
     unreadableKeys.add(row);
     reader.pushRow(row[0], withSecretHash(row, crypto), lastIndex);
+    visit?.(row);
     entries.add(row);
   };
 

@@ -96,6 +96,13 @@ export function* findIgnoredWord(text: string): Steps<IgnoredWord | undefined> {
   return undefined;
 }
 
+/** Whether a level is written as "DENY" or the like. Throws `rejected`. */
+export function* hasCapitalizedDeny(text: string): Steps<boolean> {
+  const { plain, blocks } = yield* decodeRules(text, "current");
+  const levels = [...plain.values(), ...blocks.flatMap(({ policy, intentions }) => [policy, intentions])];
+  return levels.some((level) => isDeny(level) && level !== "deny");
+}
+
 /** Resources of later versions. Nothing here asks for them, so a `deny` loses nothing. */
 const unsupportedResources: ReadonlySet<string> = new Set(["identity", "identity_prefix"]);
 

@@ -43,11 +43,12 @@ import { Crc64 } from "../migrate/crc64.ts";
 import { writeFileAtomically } from "../migrate/directory.ts";
 import { lossesOfSecondaries, readFederation } from "../migrate/federation.ts";
 import { listDirectory } from "../migrate/logs.ts";
+import { RulesLostInConsul } from "../migrate/lost-rules.ts";
 import { type MigrationOptions, migrateDataDirectory, savedAt } from "../migrate/move.ts";
 import { featureGatesNote, report, SnapshotInventory, virtualIpsNote } from "../migrate/report.ts";
 import { awaitStepDown, requireLeader } from "../migrate/save.ts";
 import { undoMove } from "../migrate/undo.ts";
-import { ownerOnlyMode, readSnapshotFile, saveVerifiedSnapshot, warnOfUnsupportedEntries } from "./snapshot.ts";
+import { formatLostRules, ownerOnlyMode, readSnapshotFile, saveVerifiedSnapshot, warnOfUnsupportedEntries } from "./snapshot.ts";
 
 const check = defineCommand({
   usage: "consul migrate check [options]",
@@ -103,6 +104,8 @@ agent:read and node:read. Exits with 0 if everything can be migrated, with 2 if 
   },
 });
 
+const partialBackFlag = switchFlag("Continue although Consul would not enforce some of Proconsul's ACL rules.");
+
 const save = defineCommand({
   usage: "consul migrate save [options] FILE",
   description: `
@@ -114,7 +117,7 @@ The final snapshot records the last acknowledged write. Without this record, wri
 acknowledged writes, and "migrate in" and "migrate back" reject the snapshot. With ACLs it needs a token with acl:write and
 agent:read.`,
   examples: [{ purpose: "Start a migration", line: "consul migrate save -http-addr=10.0.0.1:8500 moving.snap" }],
-  flags: clientFlags,
+  flags: { ...clientFlags, partial: partialBackFlag },
   async run(call) {
     const { context } = call;
     const [file = ""] = call.args;
@@ -124,6 +127,7 @@ agent:read.`,
     const trial = await saveVerifiedSnapshot(context, file, await fetchSnapshot(api));
     warnOfUnsupportedEntries(context, trial);
     warnOfUnreadableKeys(context, trial.unreadableKeys);
+    requireRulesKept(call, trial.lostRules);
     const voters = trial.meta.servers.filter(({ voter }) => voter).length;
     if (voters === 1) {
       printLine(
@@ -197,6 +201,7 @@ ${moveRules}`,
       printError(context, `Note: these records will not be migrated: ${virtualIpsNote(summary.virtualIps)}`);
     if (summary?.featureGates.length)
       printError(context, `Note: these records will not be migrated: ${featureGatesNote(summary.featureGates)}`);
+    for (const line of inventory.caseDependentRules.widened()) printError(context, `Note: ${line}`);
     const fill = async (folder: string): Promise<void> => {
       const put = async (name: string, bytes: Bytes): Promise<void> => {
         const path = folder + name.slice("raft".length);
@@ -230,7 +235,7 @@ lose their sessions.
 
 ${moveRules}`,
   examples: [{ purpose: "Go back to Consul", line: "consul migrate back -config-dir=/etc/consul.d back.snap" }],
-  flags: moveFlags,
+  flags: { ...moveFlags, partial: partialBackFlag },
   async run(call) {
     const { context } = call;
     const content = await readSnapshotFile(context, call.args[0] ?? "");
@@ -244,12 +249,15 @@ ${moveRules}`,
     const settings = await loadServerSettings(call);
     const inventory = new SnapshotInventory();
     const unreadableKeys = new KeysUnreadableByConsul();
+    const lostRules = new RulesLostInConsul();
     const restored = dryRunRestore(context.crypto, archive, verified, (row) => {
       inventory.add(row);
       unreadableKeys.add(row);
+      lostRules.add(row);
     });
     warnOfUnsupportedEntries(context, { unsupportedEntries: await orFail("Error verifying snapshot", restored) });
     warnOfUnreadableKeys(context, unreadableKeys);
+    requireRulesKept(call, lostRules.problems());
     const fill = (folder: string) => writeForConsul(context, folder, content, meta);
     const code = await move(call, { to: "Consul", settings, snapshot: { content, meta, inventory }, fill });
     const joinCodes = `${settings.dataDir}/join-codes`;
@@ -280,6 +288,14 @@ Stop all servers, and run it with -dry-run on each before you change any: a serv
 });
 
 export const commands = { check, save, in: moveIn, back, undo };
+
+/** -force does not skip this check, because it would also discard writes. */
+function requireRulesKept({ context, flags }: Call<{ partial: typeof partialBackFlag }>, lostRules: readonly string[]): void {
+  if (lostRules.length === 0) return;
+  if (!flags.partial)
+    throw new CommandError(`${formatLostRules(lostRules)}\nChange these rules and save a new snapshot, or use -partial`);
+  printError(context, `Note: ${formatLostRules(lostRules)}`);
+}
 
 function warnOfSecondaries(context: CliContext, { config }: ServerSettings, dropped: ReadonlyMap<string, number>): void {
   const losses = lossesOfSecondaries(dropped);

@@ -9,7 +9,7 @@ import { CommandError, defineCommand, orFail, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { narrowingFlag, switchFlag } from "../flags.ts";
 import { formatRecord } from "../table.ts";
-import { readSnapshotFile, verifySnapshot, warnOfUnsupportedEntries } from "./snapshot.ts";
+import { readSnapshotFile, verifySnapshot, warnBeforeRestoreInConsul } from "./snapshot.ts";
 
 const inspect = defineCommand({
   usage: "consul snapshot inspect [options] FILE",
@@ -32,7 +32,7 @@ Snapshots of the original Consul can be inspected as well.`,
     if (flags.kvdepth < 0) throw new CommandError("-kvdepth must not be negative");
     const file = await openFile(context, args[0] ?? "");
     const verified = await orFail("Error reading snapshot", verifySnapshot(context, file));
-    warnOfUnsupportedEntries(context, verified);
+    warnBeforeRestoreInConsul(context, verified);
     const types = new Map<string, Usage>();
     const prefixes = new Map<string, Usage>();
     await readRecords(context, file, (record) => {

@@ -10,6 +10,7 @@ import { clientAndServerFlags } from "../client-flags.ts";
 import { CommandError, defineCommand, orFail, printError, printLine } from "../command.ts";
 import type { CliContext } from "../context.ts";
 import { switchFlag, textFlag } from "../flags.ts";
+import { RulesLostInConsul } from "../migrate/lost-rules.ts";
 import { isPipeOrDevice } from "../output-path.ts";
 
 /** Only the owner may read the file, because it contains all data. */
@@ -24,8 +25,8 @@ is replaced, not followed. If FILE is a pipe or a device, the snapshot is stream
 after verification, so check the exit status.
 
 The file is in Consul's format. Consul can restore it, and ignores the data that is specific to Proconsul: the history of
-keys, and who wrote them and when. Do not restore a snapshot with config entries of later versions into Consul 1.8. The
-command warns if the file contains any.
+keys, and who wrote them and when. The command warns of config entries that crash Consul 1.8, and of ACL rules that Consul
+would not enforce.
 
 By default the leader takes the snapshot, so it includes every acknowledged write. With -stale, any server can take it, even
 if there is no leader.`,
@@ -55,7 +56,7 @@ if there is no leader.`,
       index = headers["x-consul-index"];
     });
     if (await isPipeOrDevice(host, file)) await writeToDevice(context, file, content);
-    else warnOfUnsupportedEntries(context, await saveVerifiedSnapshot(context, file, content));
+    else warnBeforeRestoreInConsul(context, await saveVerifiedSnapshot(context, file, content));
     if (index === undefined) throw new CommandError("Error saving snapshot: the response has no index");
     // Standard output may be the snapshot itself.
     (file === standardOutput ? printError : printLine)(context, `Saved and verified snapshot to index ${index}`);
@@ -107,7 +108,7 @@ async function writeToDevice(context: CliContext, file: string, content: AsyncIt
 }
 
 /** The new file takes the name only when it is complete and verified. */
-export async function saveVerifiedSnapshot(context: CliContext, file: string, content: ByteContent): Promise<CheckedBackup> {
+export async function saveVerifiedSnapshot(context: CliContext, file: string, content: ByteContent): Promise<CheckedSnapshot> {
   const { host, crypto } = context;
   // Nobody can foresee this name, so it meets no other file, and none can be put in its way.
   const unverified = `${file}.${crypto.randomBytes(8).toHex()}.unverified`;
@@ -163,12 +164,31 @@ export async function readSnapshotFile(context: CliContext, file: string): Promi
   return orFail(failed, context.host.readFile(file));
 }
 
-/** Rejects with Consul's text if the file is corrupt. */
-export function verifySnapshot({ crypto, compression }: CliContext, file: ArchiveFile): Promise<CheckedBackup> {
-  return verifyBackup(crypto, openArchive(file, compression));
+interface CheckedSnapshot extends CheckedBackup {
+  /** Describes each ACL rule that Consul would not enforce. Empty if Consul has saved the file. */
+  readonly lostRules: readonly string[];
 }
 
-/** The note lists at most so many entries. */
+/** Rejects with Consul's text if the file is corrupt. */
+export async function verifySnapshot({ crypto, compression }: CliContext, file: ArchiveFile): Promise<CheckedSnapshot> {
+  const lost = new RulesLostInConsul();
+  const checked = await verifyBackup(crypto, openArchive(file, compression), (row) => lost.add(row));
+  return { ...checked, lostRules: checked.meta.release === undefined ? [] : lost.problems() };
+}
+
+/** These are only notes, because the file is a good backup of Proconsul. */
+export function warnBeforeRestoreInConsul(context: CliContext, checked: CheckedSnapshot): void {
+  warnOfUnsupportedEntries(context, checked);
+  if (checked.lostRules.length > 0) printError(context, `Note: ${formatLostRules(checked.lostRules)}`);
+}
+
+export function formatLostRules(lostRules: readonly string[]): string {
+  const more = lostRules.length - entriesShownMax;
+  const lines = [...lostRules.slice(0, entriesShownMax), ...(more > 0 ? [`and ${more} more`] : [])];
+  return ["Consul would not enforce all ACL rules of this snapshot, so tokens could gain access:", ...lines].join("\n  ");
+}
+
+/** A note lists at most so many entries or rules. */
 const entriesShownMax = 20;
 
 export function warnOfUnsupportedEntries(

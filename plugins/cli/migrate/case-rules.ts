@@ -10,9 +10,10 @@ import type { NodeRecord, ServiceRecord } from "../../../core/state/catalog/mode
 
 type NameKind = "service" | "node" | "query";
 
-/** What the rules of each resource name. A rule for intentions is part of one for a service. */
+/** What the rules of each resource name. */
 const nameKinds: Partial<Record<Resource, NameKind>> = {
   service: "service",
+  intention: "service",
   node: "node",
   agent: "node",
   session: "node",
@@ -41,15 +42,20 @@ export class CaseDependentRules {
   }
 
   /** One line for each rule, with one name that it covers only if case is ignored. */
-  widened(): readonly string[] {
+  widened(isSelected: (rule: Rule) => boolean = () => true): readonly string[] {
     const rules = [...this.#rules()].filter(({ name }) => name !== "");
-    return (["service", "node", "query"] as const).flatMap((kind) => {
+    const lines = new Set<string>();
+    for (const kind of ["service", "node", "query"] as const) {
       const rulesOfKind = rules.filter(({ resource }) => nameKinds[resource] === kind);
-      return [...examplesOfWidening(kind, rulesOfKind, this.#names[kind])].map(([rule, example]) => {
-        const block = `${rule.resource}${rule.isPrefix ? "_prefix" : ""} ${goQuote(rule.name)}`;
-        return `The rule ${block} of the ${rule.owner} covers ${goQuote(example)} in Proconsul, but not in Consul`;
-      });
-    });
+      for (const [rule, example] of examplesOfWidening(kind, rulesOfKind, this.#names[kind])) {
+        if (!isSelected(rule)) continue;
+        // A rule for intentions is written as a part of one for a service.
+        const word = rule.resource === "intention" ? "service" : rule.resource;
+        const block = `${word}${rule.isPrefix ? "_prefix" : ""} ${goQuote(rule.name)}`;
+        lines.add(`The rule ${block} of the ${rule.owner} covers ${goQuote(example)} in Proconsul, but not in Consul`);
+      }
+    }
+    return [...lines];
   }
 
   *#rules(): Generator<OwnedRule> {

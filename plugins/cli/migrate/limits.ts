@@ -13,6 +13,7 @@ import {
   tokenRulesCharactersMax,
 } from "../../../core/scheduling/limits/work-limits.ts";
 import { charactersOf } from "../../../core/state/acl/grants.ts";
+import { recordRequiredBy } from "../../../core/state/acl/names.ts";
 import { checkNewRules, parseRules } from "../../../core/state/acl/rules.ts";
 import { type Expression, parseFilter } from "../../../core/state/catalog/filter/filter-parser.ts";
 import type { AclRecordByTable, PolicyRecord, RoleRecord, TokenRecord } from "../../../core/state/catalog/model/acl-records.ts";
@@ -60,6 +61,7 @@ export class LimitedRecords {
       ...ofLinks(tokens, roles),
       ...(await ofAuthMethods(authMethods)),
       ...ofBindingRules(bindingRules),
+      ...ofBoundRecords(bindingRules, { policies, roles }),
       ...ofIntentions(intentions),
       ...ofEntries(entries),
       ...ofChains(entries),
@@ -132,7 +134,20 @@ function* ofBindingRules(rules: readonly AclRecordByTable["bindingRules"][]): Ge
     if (selector === "") continue;
     const parsed = parseFilter(selector);
     const [error] = "error" in parsed ? [parsed.error] : patternErrors(parsed.expression);
-    if (error !== undefined) yield `The binding rule ${id} of ${goQuote(authMethod)} will match no login: ${error}`;
+    if (error !== undefined) yield `The binding rule ${id} of ${goQuote(authMethod)} will deny every login: ${error}`;
+  }
+}
+
+function* ofBoundRecords(
+  rules: readonly AclRecordByTable["bindingRules"][],
+  records: Readonly<Record<"policies" | "roles", readonly { readonly name: string }[]>>,
+): Generator<string> {
+  const keysOf = (table: keyof typeof records) => records[table].map(({ name }) => caseInsensitiveKey(table, name));
+  const existing = new Set([...keysOf("policies"), ...keysOf("roles")]);
+  for (const rule of rules) {
+    const required = recordRequiredBy(rule);
+    if (required === undefined || existing.has(caseInsensitiveKey(required.table, required.name))) continue;
+    yield `The binding rule ${rule.id} of ${goQuote(rule.authMethod)} will deny the logins that it matches: the ${rule.bindType} ${goQuote(required.name)} does not exist`;
   }
 }
 

@@ -7,6 +7,7 @@ import { type Bytes, concat, text, utf8 } from "../../../core/base/bytes.ts";
 import type { ExactJson } from "../../../core/base/types/json.ts";
 import { consulPeersInfoPhrase } from "../../../core/config/migration.ts";
 import { encode } from "../../../core/formats/codec/msgpack.ts";
+import { aclRecordType } from "../../../core/interfaces/archive/consul-records.ts";
 import { type ArchiveMeta, readArchive, writeArchive } from "../../../core/interfaces/archive/format.ts";
 import { dryRunRestore, openArchive, rewriteArchiveMeta, verifyArchive } from "../../../core/interfaces/archive/verify.ts";
 import type { Command } from "../../../core/state/catalog/model/commands.ts";
@@ -15,6 +16,7 @@ import type { Api } from "../../../plugins/cli/api/api.ts";
 import type { CliContext } from "../../../plugins/cli/context.ts";
 import { Crc64 } from "../../../plugins/cli/migrate/crc64.ts";
 import { lossesOfSecondaries, readFederation } from "../../../plugins/cli/migrate/federation.ts";
+import { RulesLostInConsul } from "../../../plugins/cli/migrate/lost-rules.ts";
 import { report } from "../../../plugins/cli/migrate/report.ts";
 import { awaitStepDown, requireLeader } from "../../../plugins/cli/migrate/save.ts";
 import { linksTo, putAuthMethod, putBindingRule, putPolicy, putRole, putToken } from "../../support/acl-records.ts";
@@ -37,6 +39,7 @@ import {
   write,
 } from "../../support/migration.ts";
 import { putQuery } from "../../support/routing-records.ts";
+import { withSnapshotRecord } from "../../support/snapshot-record.ts";
 
 const runtime = createRuntime();
 const { crypto, compression } = runtime;
@@ -66,6 +69,14 @@ async function unrestorable(): Promise<Bytes> {
   for await (const piece of writeArchive(crypto, { ...meta, size: longer.length }, hash, 0, content())) pieces.push(piece);
   return gzipSync(concat(pieces));
 }
+
+function withPolicy(Rules: string): Promise<Bytes> {
+  const policy = { ID: "5f1c0a52-7d0e-4c3b-9a47-1b8e6d2f9c30", Name: "p", Rules, CreateIndex: 1, ModifyIndex: 1 };
+  return withSnapshotRecord(plain, aclRecordType.policies, policy);
+}
+
+const capitalizedDeny = 'key "a" { policy = "DENY" }';
+const lostDeny = /Consul would not enforce all ACL rules.*\n {2}The policy "p" has a "deny" with capital letters/;
 
 const serverWith = (log: Files, file: Bytes) => new StoppedServer(log, { "node-id": nodeId, "/tmp/a.snap": file });
 const consulServer = (file = plain) => serverWith(consulLog(25, [write]), file);
@@ -201,6 +212,24 @@ describe("the files and output of consul migrate in and back", () => {
     await assertRefused(server, () => migrate(server, "back", "-force"), /was saved by Consul/);
   });
 
+  it("consul migrate back refuses to lose a deny rule even with -force, and names it with -partial", async () => {
+    const server = await proconsulServer(await withPolicy(capitalizedDeny));
+    await assertRefused(server, () => migrate(server, "back", "-force"), lostDeny);
+    assert.match(assertAccepted(await migrate(server, "back", "-partial")), lostDeny);
+  });
+
+  it("consul migrate in names the ACL rules that will cover more names than in Consul", async () => {
+    const server = consulServer(await withPolicy('service "DB" { policy = "write" } service "db" { policy = "read" }'));
+    assert.match(assertAccepted(await migrate(server, "in")), /Note: The rule service "DB" of the policy "p" covers "db"/);
+  });
+
+  it("consul snapshot inspect names the ACL rules that Consul would lose, unless Consul has saved the snapshot", async () => {
+    const file = await withPolicy(capitalizedDeny);
+    const inspect = async (server: StoppedServer) => assertAccepted(await server.consul("snapshot", "inspect", "/tmp/a.snap"));
+    assert.match(await inspect(await proconsulServer(file)), lostDeny);
+    assert.doesNotMatch(await inspect(consulServer(file)), lostDeny);
+  });
+
   it("consul migrate back checks the snapshot's datacenter against the configuration", async () => {
     const server = await proconsulServer();
     await assertRefused(server, () => migrate(server, "back", '-hcl=datacenter = "dc2"'), /configured for dc2/);
@@ -328,6 +357,13 @@ describe("saving the final snapshot", () => {
   it("consul migrate save warns of entries that crash Consul 1.8 before it asks to stop any server", async () => {
     const { outcome } = await save(serversOf("a", "b"), [{}, follower], { release: "1.0.0" }, snapshotOf("rich"));
     assert.match(assertAccepted(outcome), /^Note: .*crashes on these config entries.*\nThis server is the leader/);
+  });
+
+  it("consul migrate save fails before it asks to stop any server if Consul would lose a deny rule", async () => {
+    const { outcome } = await save(serversOf("a", "b"), [{}, follower], { release: "1.0.0" }, await withPolicy(capitalizedDeny));
+    assert.equal(outcome.code, 1);
+    assert.match(outcome.output, lostDeny);
+    assert.doesNotMatch(outcome.output, /Stop all other servers/);
   });
 
   it("consul migrate save fails before it asks to stop any server if the token cannot save a snapshot", async () => {
@@ -498,8 +534,12 @@ Everything can be migrated.
       jwtMethod({ jwtvalidationpubkeys: ecKey("secp224r1") }),
     ],
     'The auth method "m" cannot be written again': () => [jwtMethod({ JWTValidationPubKeys: Array(101).fill(ecKey("P-256")) })],
-    'The binding rule b of "m" will match no login': () => [
+    'The binding rule b of "m" will deny every login': () => [
       ["bindingRules", { id: "b", authMethod: "m", selector: `a == b or not value.host matches "${hugePattern}"` }],
+    ],
+    'The binding rule b of "m" will deny the logins that it matches: the role "r" does not exist': () => [
+      rowOf(putPolicy("r")),
+      ["bindingRules", { id: "b", authMethod: "m", selector: "", bindType: "role", bindName: "r" }],
     ],
     'The intentions of "ledger" will work and can be changed, but none can be added': () => intentionRows(5001),
     'The service-router entry "edge" cannot be written again': () => [allHttp, entryRow(routerEntry(9000))],
@@ -607,6 +647,36 @@ Everything can be migrated.
       ["tokens", { id: "00000000-0000-0000-0000-000000000002" }],
     ]);
     assert.deepEqual([userManagedFields, agents.size, nodes.size], [[['["n","web"]', '["v1"]']], 0, 0]);
+  });
+});
+
+describe("the ACL rules that Consul would not enforce", () => {
+  function problemsOf(...commands: readonly Command[]): string {
+    const lost = new RulesLostInConsul();
+    lost.add(["services", { service: "db" }]);
+    for (const command of commands) if (command.kind === "aclPut") lost.add([command.table, command.record]);
+    return lost.problems().join("\n");
+  }
+
+  const lostPolicies = {
+    'service "DB" { policy = "deny" }': /service "DB" of the policy "p" covers "db"/,
+    'service_prefix "D" { policy = "read" }': /service_prefix "D" of the policy "p" covers "db"/,
+    'service "DB" { policy = "write" intentions = "deny" }': /service "DB" of the policy "p" covers "db"/,
+    'node "a" { policy = "deny" } node "A" { policy = "write" }': /^The rule node "a" of the policy "p" covers "A".*$/,
+    'operator = "Deny"': /capital letters/,
+    'service "db" { policy = "read" intentions = "DENY" }': /capital letters/,
+  };
+  for (const [rules, problem] of Object.entries(lostPolicies))
+    it(`RulesLostInConsul names the policy ${rules}`, () => assert.match(problemsOf(putPolicy("p", { rules })), problem));
+
+  it("RulesLostInConsul names a legacy token that has rules", () => {
+    const legacy = { type: "client", rules: 'key "secret/" { policy = "deny" }' };
+    assert.match(problemsOf(putToken("t", { legacy })), /legacy token t\b/);
+  });
+
+  it("RulesLostInConsul accepts rules that only grant, exact spellings, and a legacy management token", () => {
+    const rules = 'service "DB" { policy = "WRITE" } service "Web" { policy = "deny" } key "DENY" { policy = "deny" }';
+    assert.equal(problemsOf(putPolicy("p", { rules }), putToken("t", { legacy: { type: "management", rules: "" } })), "");
   });
 });
 
