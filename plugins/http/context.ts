@@ -5,6 +5,7 @@ import type { Cancel } from "../../core/base/types/cancel.ts";
 import { type JsonListEncoding, type JsonTextParts, jsonArrayPieces } from "../../core/formats/go/json-write.ts";
 import type { AgentApi } from "../../core/interfaces/api/agent.ts";
 import { stalenessOf } from "../../core/interfaces/api/cache.ts";
+import type { RepairApi } from "../../core/interfaces/api/repair.ts";
 import type { BlockingOptions, Consistency, ReadMeta, ReadOptions, SharedRead } from "../../core/interfaces/api/store.ts";
 import { readCacheKey } from "../../core/interfaces/operations/read-key.ts";
 import type { InternalContext } from "../../core/interfaces/plugin/plugin.ts";
@@ -50,6 +51,8 @@ export interface ApiContext {
    * have no connection that could close.
    */
   readonly closing?: Cancel;
+  /** Absent without the plugin "repair". */
+  readonly repairs?: RepairApi | undefined;
 }
 
 /** Returns the parts of a plugin's context that `serveShared` and routes take. */

@@ -20,7 +20,7 @@ import { type Bytes, emptyBytes } from "../../core/base/bytes.ts";
 import { AgentError } from "../../core/base/errors/errors.ts";
 import type { Millis } from "../../core/base/types/ids.ts";
 import { type AgentConfig, clientConnectionLimit, type ListenAddress } from "../../core/config/config.ts";
-import type { InternalContext, InternalPlugin, Lifecycle } from "../../core/interfaces/plugin/plugin.ts";
+import { type InternalContext, type InternalPlugin, type Lifecycle, repairApi } from "../../core/interfaces/plugin/plugin.ts";
 import type { DirectRequest, DirectResponse, HttpListener, HttpServeOptions, HttpServer } from "../../core/ports/http.ts";
 import { RefusalLog } from "../../core/scheduling/limits/refusal-log.ts";
 import { CancelSource } from "../../core/scheduling/time/cancel-source.ts";
@@ -68,7 +68,7 @@ class HttpService implements Lifecycle {
 
   async start(): Promise<void> {
     const { agent, announce, logger } = this.#context;
-    const api = { ...apiContext(this.#context), closing: this.#closing };
+    const api = { ...apiContext(this.#context), closing: this.#closing, repairs: this.#context.extensions(repairApi)[0] };
     const app = createApp(api, this.#context.extensions(httpRoutes));
     this.#app = app;
     const middleware = this.#context.extensions(httpMiddleware);

@@ -25,6 +25,8 @@ export function repairTargets({ agent, server }: RepairAuditContext, repair: Rep
     return [checkTarget(node, rows?.check(node, id) ?? { checkId: id, name: "" }, action)];
   }
 
+  if (kind === "service") return [serviceTarget(node, rows?.service(node, id) ?? { id, service: "" }, "read")];
+
   const action = kind === "service/deregister" ? "delete" : maintenanceAction(enable);
   if (!isLocal) return [serviceTarget(node, rows?.service(node, id) ?? { id, service: "" }, action)];
   return action === "delete" ? removedServiceTargets(agent, id) : [localServiceTarget(agent, id, action)];

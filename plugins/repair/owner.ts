@@ -110,7 +110,7 @@ function permissionFor({ agent }: RepairContext, repair: Repair): Permission {
   if (kind === "maintenance") return permissionForLocalNode(agent, "write");
   if (kind.startsWith("check/")) return permissionForLocalCheck(agent, aclActionOf(repair), id);
   if (!agent.local.services.has(id) && id === "consul" && agent.config.server) throw consulServiceError();
-  return permissionForLocalService(agent, "write", id);
+  return permissionForLocalService(agent, aclActionOf(repair), id);
 }
 
 /** Like `permissionFor`. Without a valid proof, the sender does not learn whether the ID exists. */
@@ -164,6 +164,8 @@ async function carryOut(
       return { at: "agent", runs: local.checkRuns(id) };
     case "check/run":
       return { at: "agent", runs: await local.runCheck(id) };
+    case "service":
+      return { at: "agent" };
     case "maintenance":
       await local.setNodeMaintenance(enable, reason, token);
       return { at: "agent" };

@@ -15,7 +15,8 @@ import { type RepairAuditContext, repairTargets } from "./audit.ts";
 import { RepairDispatcher } from "./repair.ts";
 import { redeemProofMethod, repairMethod } from "./wire.ts";
 
-const withId = repairKinds.filter((kind) => kind !== "maintenance");
+/** "service" has no route, because only agents ask for it. */
+const withId = repairKinds.filter((kind) => kind !== "maintenance" && kind !== "service");
 /** Names and IDs may contain slashes, so the node name ends where the first repair is named. */
 const pathPattern = new RegExp(`^(.+?)/(?:(${withId.join("|")})/(.+)|maintenance)$`, "s");
 const loopback = ["127.0.0.0/8", "::1/128"];

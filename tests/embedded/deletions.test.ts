@@ -162,6 +162,30 @@ describe("deregistering", () => {
     for (const agent of [client, server]) assert.equal(await send(agent, "PUT agent/force-leave/client-1"), "200 ");
   });
 
+  for (const [acls, config] of Object.entries({ with: aclConfig, without: {} }))
+    it(`catalog/deregister ${acls} ACLs fails only for the rows that a running agent has, at every agent`, async () => {
+      await using cluster = await createCluster({ servers: 1, clients: 2, config });
+      const server = await cluster.leader();
+      const [owner = assert.fail(), other = assert.fail()] = cluster.clients;
+      await waitFor(
+        () => send(server, "GET health/node/client-1"),
+        (text) => text.includes("serfHealth"),
+      );
+
+      const Node = "client-1";
+      for (const [at, agent] of [server, owner, other].entries()) {
+        const deregister = (fields: object) => send(agent, "PUT catalog/deregister", { Node, ...fields });
+        await send(owner, "PUT agent/service/register", { Name: `web${at}`, Check: { TTL: "1m" } });
+        const ghosts = { Service: { Service: "ghost" }, Check: { Name: "disk" } };
+        assert.equal(await send(server, "PUT catalog/register", { Node, SkipNodeUpdate: true, ...ghosts }), "200 true");
+
+        assert.equal(await deregister({ ServiceID: "ghost" }), "200 true");
+        assert.equal(await deregister({ CheckID: "disk" }), "200 true");
+        assert.match(await deregister({ CheckID: `service:web${at}` }), /^409 /);
+        assert.match(await deregister({ ServiceID: `web${at}` }), /^409 /);
+      }
+    });
+
   it("catalog/deregister with ?dc removes nothing if that datacenter has the target", async () => {
     await using first = await createAgent();
     await using second = await secondaryOf(first);

@@ -5,8 +5,16 @@ import type { WriteOptions } from "./store.ts";
 /**
  * The only operations that one agent can request from another. None of them registers or defines
  * anything. Each name is the path below /v1/agent/ that does the same at the owner itself.
+ * "service" only tells whether the owner has the service.
  */
-export const repairKinds = ["check/runs", "check/run", "service/maintenance", "service/deregister", "maintenance"] as const;
+export const repairKinds = [
+  "check/runs",
+  "check/run",
+  "service",
+  "service/maintenance",
+  "service/deregister",
+  "maintenance",
+] as const;
 
 export interface Repair {
   readonly kind: (typeof repairKinds)[number];
@@ -42,7 +50,7 @@ export interface RepairApi {
 }
 
 export function aclActionOf({ kind }: Pick<Repair, "kind">): "read" | "write" {
-  return kind === "check/runs" ? "read" : "write";
+  return kind === "check/runs" || kind === "service" ? "read" : "write";
 }
 
 /** The request that does the same at the owner's HTTP API. The same restrictions apply to both. */
@@ -50,5 +58,8 @@ export function httpRequestOf({ kind, id }: Pick<Repair, "kind" | "id">): {
   readonly method: "GET" | "PUT";
   readonly path: string;
 } {
-  return { method: kind === "check/runs" ? "GET" : "PUT", path: `/v1/agent/${kind}${kind === "maintenance" ? "" : `/${id}`}` };
+  return {
+    method: aclActionOf({ kind }) === "read" ? "GET" : "PUT",
+    path: `/v1/agent/${kind}${kind === "maintenance" ? "" : `/${id}`}`,
+  };
 }

@@ -7,6 +7,7 @@
  * The stream of changes tells them apart, and is the same at every agent and after a restart.
  */
 
+import { hasErrorCode } from "../../../core/base/errors/errors.ts";
 import { sameName } from "../../../core/base/text/names.ts";
 import type { Millis } from "../../../core/base/types/ids.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
@@ -63,7 +64,7 @@ export class DeregistrationGuard {
     if (mistake !== undefined) throw new HttpError(404, `Nothing was deregistered: ${mistake}`);
 
     await write();
-    if (!this.#isKeptByAgent(target, info, where)) return;
+    if (!(await this.#isKeptByAgent(target, info, where))) return;
     throw new HttpError(
       409,
       `Removed from the catalog, but the running agent of ${goQuote(target.node)} restores all that it has registered. Deregister it at that agent`,
@@ -100,7 +101,7 @@ export class DeregistrationGuard {
     if (owner !== undefined) throw new HttpError(400, `Nothing was destroyed: the session is in the datacenter ${owner}`);
   }
 
-  #isKeptByAgent(target: Target, info: NodeInfo | undefined, where: WriteOptions): boolean {
+  async #isKeptByAgent(target: Target, info: NodeInfo | undefined, where: WriteOptions): Promise<boolean> {
     const { local, config, cluster } = this.#context.agent;
     const { node, serviceId, checkId } = target;
     // Scripts that retire a machine remove its node before they stop its agent.
@@ -110,8 +111,24 @@ export class DeregistrationGuard {
 
     const isRunning = info?.checks.some((check) => check.checkId === serfHealth && check.status === "passing") === true;
     if (!isRunning || !contains(info, target)) return false;
-    if (where.datacenter !== undefined) return true;
-    return cluster.members("lan").some(({ name, status }) => status === "alive" && sameName(name, node));
+    const isAlive =
+      where.datacenter !== undefined ||
+      cluster.members("lan").some(({ name, status }) => status === "alive" && sameName(name, node));
+    return isAlive && !(await this.#isUnknownToOwner(target, where));
+  }
+
+  /** Only the node's agent can tell a row that is only in the catalog. False if it does not say. */
+  async #isUnknownToOwner({ node, serviceId, checkId }: Target, where: WriteOptions): Promise<boolean> {
+    const { repairs, clock } = this.#context;
+    if (repairs === undefined) return false;
+    const asked = repairs.carryOut(
+      serviceId ? { kind: "service", node, id: serviceId } : { kind: "check/runs", node, id: checkId! },
+      withoutAudit(where),
+    );
+    return withTimeout(clock, readTimeout, asked).then(
+      () => false,
+      (error: unknown) => hasErrorCode(error, "not-found"),
+    );
   }
 
   async #describeMistake(target: Target, info: NodeInfo | undefined, where: WriteOptions): Promise<string | undefined> {
@@ -168,18 +185,18 @@ export class DeregistrationGuard {
     return this.#read<"nodeInfo">({ kind: "nodeInfo", node }, where);
   }
 
-  async #read<Kind extends QueryKind>(
-    query: QueryOf<Kind>,
-    { token, datacenter, cancel }: WriteOptions,
-  ): Promise<QueryResults[Kind] | undefined> {
+  async #read<Kind extends QueryKind>(query: QueryOf<Kind>, where: WriteOptions): Promise<QueryResults[Kind] | undefined> {
     const { agent, clock } = this.#context;
-    const options = { ...(token !== undefined && { token }), ...(datacenter && { datacenter }), ...(cancel && { cancel }) };
-    const read = agent.store.read<Kind>(query, { ...options, consistency: "default" });
+    const read = agent.store.read<Kind>(query, { ...withoutAudit(where), consistency: "default" });
     return (await withTimeout(clock, readTimeout, read).catch(() => undefined))?.result;
   }
 }
 
 const nodeIdPattern = /^[0-9a-f-]{36}$/i;
+
+function withoutAudit({ token, datacenter, cancel }: WriteOptions) {
+  return { ...(token !== undefined && { token }), ...(datacenter && { datacenter }), ...(cancel && { cancel }) };
+}
 
 function keyOf(record: ServiceRecord | CheckRecord): RecordKey {
   return "checkId" in record ? { node: record.node, id: record.checkId } : record;

@@ -142,7 +142,7 @@ export const catalogTopic: OperationGroup = {
       responses: {
         ...trueResponses,
         404: "The body has the name of a service or check instead of its ID, or the ID of a node instead of its name.",
-        409: "The instance or check was removed, but its node's agent is running and will register it again.",
+        409: "The instance or check was removed, but its node's running agent has it and will register it again, or could not say whether it has it.",
       },
     },
   },
