@@ -14,7 +14,7 @@ const noFeatureGates = "Feature gates are not supported by this agent: they only
 const noPeering = "Cluster peerings are not supported by this agent: federate the datacenters instead";
 const noEnvoy = "This route is not supported by this agent: it serves Envoy's metrics, gateways or transparent proxies";
 
-const leftOutPaths: readonly (readonly [path: string, methods: readonly Method[], reason: string])[] = [
+const leftOutPaths: readonly (readonly [path: string, methods: readonly Method[], reason: string, status?: number])[] = [
   ["/api/multicluster/v2/", ["GET", "PUT", "DELETE"], noPeering],
   ["/v1/internal/federation-states", ["GET"], noFederationStates],
   ["/v1/internal/federation-states/mesh-gateways", ["GET"], noFederationStates],
@@ -28,6 +28,8 @@ const leftOutPaths: readonly (readonly [path: string, methods: readonly Method[]
   ["/v1/internal/ui/exported-services", ["GET"], noPeering],
   ["/v1/internal/ui/gateway-intentions/", ["GET"], noEnvoy],
   ["/v1/internal/ui/metrics-proxy/", ["GET"], noEnvoy],
+  // Clients take 404 to mean that the peering does not exist, which is true.
+  ["/v1/peering/", ["GET", "DELETE"], noPeering, 404],
   ["/v1/peering/establish", ["POST"], noPeering],
   ["/v1/peering/token", ["POST"], noPeering],
   ["/v1/operator/features", ["GET"], noFeatureGates],
@@ -40,11 +42,11 @@ const leftOutPaths: readonly (readonly [path: string, methods: readonly Method[]
 ];
 
 /** The routes of Consul whose features Proconsul leaves out. */
-export const leftOutRoutes: readonly Route[] = leftOutPaths.map(([path, methods, reason]) => ({
+export const leftOutRoutes: readonly Route[] = leftOutPaths.map(([path, methods, reason, status = 501]) => ({
   path,
   methods,
   needs: "open",
-  handle: () => textReply(501, reason),
+  handle: () => textReply(status, reason),
 }));
 
 /** API paths that an optional plugin serves. One that ends in "/" stands for all below it. */

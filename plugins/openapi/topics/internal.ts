@@ -139,11 +139,11 @@ function empty(summary: string): Operation {
   };
 }
 
-function refused(summary: string, feature = "federation through mesh gateways"): Operation {
+function refused(summary: string, feature = "federation through mesh gateways", status = 501): Operation {
   return {
     summary,
     acl: noAclRequiredNote,
-    responses: { 501: `Always, because Proconsul does not support ${feature}.` },
+    responses: { [status]: `Always, because Proconsul does not support ${feature}.` },
   };
 }
 
@@ -153,7 +153,7 @@ export const unsupportedFeaturesTopic: OperationGroup = {
     "Proconsul has no cluster peering, federation states or feature gates. These routes exist because clients of Consul call them.",
   names: {
     datacenter: "The name of a datacenter.",
-    name: "The name of a feature gate or of a gateway.",
+    name: "The name of a feature gate, a gateway or a peering.",
     path: "A path at the provider of metrics.",
     resource: "The kind and the name of a resource.",
   },
@@ -169,6 +169,8 @@ export const unsupportedFeaturesTopic: OperationGroup = {
     "GET /v1/internal/ui/exported-services": refused("Summarize exported services", "cluster peering"),
     "GET /v1/internal/ui/gateway-intentions/{name}": refused("List the intentions of a gateway", "gateways"),
     "GET /v1/internal/ui/metrics-proxy/{path}": refused("Read the metrics of Envoy", "Envoy"),
+    "GET /v1/peering/{name}": refused("Read a peering", "cluster peering", 404),
+    "DELETE /v1/peering/{name}": refused("Delete a peering", "cluster peering", 404),
     "POST /v1/peering/establish": refused("Establish a peering", "cluster peering"),
     "POST /v1/peering/token": refused("Create a peering token", "cluster peering"),
     "GET /api/multicluster/v2/{resource}": refused("Read an export of the v2 API", "cluster peering"),
