@@ -1,5 +1,4 @@
 import type { EpochMillis } from "../types/ids.ts";
-import { calendarDate } from "./calendar.ts";
 
 /**
  * The difference between a place's local time and UTC, which changes with the seasons and with
@@ -16,6 +15,10 @@ interface LocalOffset {
   readonly name: string;
 }
 
+/** RFC 3339 has only years of four digits. */
+const earliest = Date.parse("0000-01-01T00:00:00.000Z");
+const latest = Date.parse("9999-12-31T23:59:59.999Z");
+
 const noOffset: LocalOffset = { seconds: 0, name: "UTC" };
 
 export const utc: TimeZone = { at: () => noOffset };
@@ -29,19 +32,16 @@ export function formatLocalTimestamp(moment: EpochMillis, zone: TimeZone, colon:
   return writtenTime(moment + seconds * 1000) + (seconds === 0 ? "Z" : writtenOffset(seconds, colon));
 }
 
-/** "2026-11-20T11:31:40.304" */
+/**
+ * "2026-11-20T11:31:40.304". A peer or a snapshot can supply any number, so a time outside of the
+ * four-digit years becomes the nearest one within them. `toISOString` could throw otherwise.
+ */
 function writtenTime(moment: EpochMillis): string {
-  const millis = Math.floor(moment);
-  const dayMillis = 86_400_000;
-  const days = Math.floor(millis / dayMillis);
-  const { year, month, day } = calendarDate(days);
-  const ofDay = millis - days * dayMillis;
-  const seconds = Math.floor(ofDay / 1000);
-  const clock = `${padded(Math.floor(seconds / 3600))}:${padded(Math.floor(seconds / 60) % 60)}:${padded(seconds % 60)}`;
-  return `${padded(year, 4)}-${padded(month)}-${padded(day)}T${clock}.${padded(ofDay % 1000, 3)}`;
+  const millis = moment >= earliest ? Math.min(Math.floor(moment), latest) : earliest;
+  return new Date(millis).toISOString().slice(0, -"Z".length);
 }
 
-const padded = (value: number, digits = 2): string => String(value).padStart(digits, "0");
+const padded = (value: number): string => String(value).padStart(2, "0");
 
 /** "+0800", or "+08:00" with a colon. Seconds, which only historical times have, are left out. */
 function writtenOffset(seconds: number, colon: "" | ":" = ""): string {

@@ -1,7 +1,6 @@
 /** The first CAs had only a root certificate and its key. */
 
 import { type Bytes, fromBase64, text } from "../../../base/bytes.ts";
-import { dayNumber } from "../../../base/dates/calendar.ts";
 import { AgentError } from "../../../base/errors/errors.ts";
 import { findBlock } from "../../../formats/codec/pem.ts";
 import { defaultCaConfiguration } from "../../connect/ca-settings.ts";
@@ -52,6 +51,5 @@ function derValues(bytes: Bytes | undefined): Bytes[] {
 function readTime(content: Bytes): number {
   const digits = text(content).padStart("YYYYMMDDhhmmssZ".length, "20");
   const part = (start: number, length = 2): number => Number(digits.slice(start, start + length));
-  const hours = dayNumber(part(0, 4), part(4), part(6)) * 24 + part(8);
-  return ((hours * 60 + part(10)) * 60 + part(12)) * 1000;
+  return Date.UTC(part(0, 4), part(4) - 1, part(6), part(8), part(10), part(12));
 }
