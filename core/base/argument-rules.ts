@@ -34,7 +34,7 @@ export function rule<Value>(expected: string, accepts: (value: Value) => unknown
 
 const anyString = rule<string>("a string", (value) => typeof value === "string");
 /** UTF-8 cannot hold a lone surrogate. */
-const wellFormed = rule<string>("a well-formed string", (value) => !/\p{Cs}/u.test(value));
+const wellFormed = rule<string>("a well-formed string", (value) => value.isWellFormed());
 
 export const string: Rule<string> = (value, name) => wellFormed(anyString(value, name), name);
 export const nonEmpty: Rule<string> = (value, name) => rule<string>("non-empty", Boolean)(string(value, name), name);

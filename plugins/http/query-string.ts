@@ -1,5 +1,4 @@
 /** Parses a query string as Go's `url.ParseQuery` does. */
-import { toWellFormed } from "../../core/formats/go/text.ts";
 
 const fieldsMax = 1000;
 
@@ -111,7 +110,7 @@ function queryUnescape(escaped: string): string | undefined {
 }
 
 function queryEscape(plain: string): string {
-  return encodeURIComponent(toWellFormed(plain))
+  return encodeURIComponent(plain.toWellFormed())
     .replace(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`)
     .replaceAll("%20", "+");
 }

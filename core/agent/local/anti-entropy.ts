@@ -27,7 +27,6 @@ import { NameMap, sameName } from "../../base/text/names.ts";
 import type { Millis } from "../../base/types/ids.ts";
 import type { StringMap } from "../../base/types/json.ts";
 import type { WarningSink } from "../../base/warnings/warnings.ts";
-import { toWellFormed } from "../../formats/go/text.ts";
 import { propertyNamesWhere, recordEqualityFor } from "../../formats/schema/table.ts";
 import type { AgentTokensApi } from "../../interfaces/api/acl.ts";
 import type { ClusterApi } from "../../interfaces/api/cluster.ts";
@@ -629,7 +628,7 @@ export class AntiEntropy {
       checks: checks.map(({ check: { serviceName: _name, serviceTags: _tags, ...fields } }) => {
         // An output that was truncated in the middle of a character must not keep the status out of
         // the catalog.
-        return { ...fields, output: toWellFormed(fields.output) };
+        return { ...fields, output: fields.output.toWellFormed() };
       }),
       now: this.#options.clock.wall(),
     };

@@ -7,7 +7,6 @@
 import { type Bytes, compareAsUtf8, compareBytes, utf8 } from "../../base/bytes.ts";
 import { isObject } from "../../base/objects/json.ts";
 import type { ExactJson, StringMap } from "../../base/types/json.ts";
-import { toWellFormed } from "./text.ts";
 
 const needsEscape = /["\\<>&\u0000-\u001f\u2028\u2029\ud800-\udfff]/;
 const escapes = /["\\<>&\u0000-\u001f\u2028\u2029]/g;
@@ -19,7 +18,7 @@ export function jsonString(text: string): string {
 
 /** A JSON string without its quotes. */
 export function escapeJson(text: string): string {
-  return needsEscape.test(text) ? toWellFormed(text).replace(escapes, escaped) : text;
+  return needsEscape.test(text) ? text.toWellFormed().replace(escapes, escaped) : text;
 }
 
 function escaped(character: string): string {

@@ -19,7 +19,7 @@ import {
   repeatedKeyMessage,
   type SourcePosition,
 } from "./source-errors.ts";
-import { setOwnProperty, toWellFormed } from "./text.ts";
+import { setOwnProperty } from "./text.ts";
 
 /**
  * JSON with every number as it was written: Go reads `1.0` and `1e3` into a float, and refuses them
@@ -230,7 +230,7 @@ class JsonReader {
     }
     out += this.#text.slice(from, this.#at);
     this.#at++;
-    return from === start && bits < 0xd800 ? out : toWellFormed(out);
+    return from === start && bits < 0xd800 ? out : out.toWellFormed();
   }
 
   /**
@@ -242,7 +242,7 @@ class JsonReader {
     try {
       const value = JSON.parse(this.#text.slice(start - 1, end + 1)) as string;
       this.#at = end + 1;
-      return toWellFormed(value);
+      return value.toWellFormed();
     } catch {
       return undefined;
     }

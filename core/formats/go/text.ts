@@ -126,8 +126,3 @@ function escapeAt(body: string, at: number): { readonly bytes: Iterable<number>;
   const byte = Number.parseInt(octal, 8);
   return byte > 255 ? undefined : { bytes: [byte], end: at + 3 };
 }
-
-/** Half a surrogate pair becomes U+FFFD, as it would in UTF-8. */
-export function toWellFormed(text: string): string {
-  return text.toWellFormed();
-}

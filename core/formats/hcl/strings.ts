@@ -1,5 +1,4 @@
 /** Turns the source text of an HCL string or heredoc into its value. */
-import { toWellFormed } from "../go/text.ts";
 import type { HclToken } from "./scanner.ts";
 
 /**
@@ -8,7 +7,7 @@ import type { HclToken } from "./scanner.ts";
  */
 export function unquoteHcl(token: HclToken): string | undefined {
   const value = token.kind === "HEREDOC" ? heredoc(token.text) : unquote(token.text.slice(1, -1));
-  return value === undefined ? undefined : toWellFormed(value);
+  return value?.toWellFormed();
 }
 
 const escapes: Readonly<Record<string, string>> = {

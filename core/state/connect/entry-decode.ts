@@ -10,7 +10,7 @@ import type { Json, JsonObject } from "../../base/types/json.ts";
 import { formatDuration, parseDuration } from "../../formats/go/duration.ts";
 import { parseBool, parseFloat64, parseInt64 } from "../../formats/go/numbers.ts";
 import { type KeyPositions, repeatedKeyMessage, type SourcePosition } from "../../formats/go/source-errors.ts";
-import { formatMultiError, goQuote, setOwnProperty, toWellFormed } from "../../formats/go/text.ts";
+import { formatMultiError, goQuote, setOwnProperty } from "../../formats/go/text.ts";
 import { type Shape, type StructShape, zeroOf } from "../../formats/schema/schema.ts";
 import { freeFormDepthMax } from "../../scheduling/limits/work-limits.ts";
 import type { ConfigEntry, EntryKind } from "./config-entries.ts";
@@ -179,7 +179,7 @@ class Decoder {
         this.#position = this.#positionOf(block, key) ?? this.#position;
         const value = this.value(of, item, `${path}[${shownKey(key)}]`);
         this.#refuseRepeat(seen, key, value);
-        setOwnProperty(decoded, toWellFormed(key), value);
+        setOwnProperty(decoded, key.toWellFormed(), value);
       }
     }
     return decoded;
@@ -214,11 +214,11 @@ class Decoder {
 
     if (ArrayBuffer.isView(given)) return this.#outOfRange(path);
     if (isObject(given)) {
-      const members = Object.entries(given).map(([key, item]) => [toWellFormed(key), inner(item)]);
+      const members = Object.entries(given).map(([key, item]) => [key.toWellFormed(), inner(item)]);
       return Object.fromEntries(members);
     }
 
-    if (typeof given === "string") return toWellFormed(given);
+    if (typeof given === "string") return given.toWellFormed();
     if (given === null || typeof given === "boolean") return given;
     if (!Number.isFinite(given)) return this.#outOfRange(path);
     return given;
@@ -285,7 +285,7 @@ function isScalar(given: Json): given is Scalar {
 
 /** As in Consul, `true` becomes "1". */
 function textOf(given: Scalar): string {
-  return typeof given === "string" ? toWellFormed(given) : String(Number(given));
+  return typeof given === "string" ? given.toWellFormed() : String(Number(given));
 }
 
 /** An empty text is not parsed, and counts as 0. */

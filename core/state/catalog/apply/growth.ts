@@ -4,7 +4,6 @@
  */
 
 import { unreachable } from "../../../base/errors/errors.ts";
-import { toWellFormed } from "../../../formats/go/text.ts";
 import { memoryFullCheckOutputMax } from "../../../scheduling/limits/work-limits.ts";
 import type { Command, RegisterCommand, TxnOp } from "../model/commands.ts";
 import type { CheckFields, ServiceFields } from "../model/records.ts";
@@ -70,7 +69,7 @@ export function truncateCheckOutputs(command: Command, full: "memory" | "disk"):
   const cutMark = ` ... (cut: the servers' ${full} is full)`;
   const shortened = <Check extends CheckFields>(check: Check): Check =>
     check.output.length > memoryFullCheckOutputMax
-      ? { ...check, output: toWellFormed(check.output.slice(0, memoryFullCheckOutputMax - cutMark.length)) + cutMark }
+      ? { ...check, output: check.output.slice(0, memoryFullCheckOutputMax - cutMark.length).toWellFormed() + cutMark }
       : check;
   if (command.kind === "register") return { ...command, checks: command.checks.map(shortened) };
   if (command.kind !== "txn") return command;
