@@ -15,8 +15,8 @@
  */
 
 import { messageOf } from "../../core/base/errors/errors.ts";
+import { closestMatch } from "../../core/base/text/closest-match.ts";
 import { parseBool } from "../../core/formats/go/numbers.ts";
-import { closestMatch } from "../shared/closest-match.ts";
 import { type CommandLineContext, isBuiltInCommand, tableWithPlugins } from "./added-commands.ts";
 import { parseCommandWords } from "./arguments.ts";
 import { type Call, CommandError, type LoadedCommand, printError, printLine } from "./command.ts";

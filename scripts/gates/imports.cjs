@@ -19,6 +19,7 @@ const coreLibraries = {
   "core/formats/codec/cbor.ts": "cbor-x",
   "core/formats/codec/checksums.ts": "crc-32",
   "core/protocols/dns/codec.ts": "dns-packet|@types/dns-packet|buffer",
+  "core/base/text/closest-match.ts": "fastest-levenshtein",
   "core/base/structures/ordered-map.ts": "sorted-btree",
 };
 

@@ -1,10 +1,10 @@
 /** Reads the files of a directory, and notices if Git has not checked all of them out. */
 
 import { type Bytes, text } from "../../../core/base/bytes.ts";
+import { closestMatch } from "../../../core/base/text/closest-match.ts";
 import { goQuote } from "../../../core/formats/go/text.ts";
 import type { DirectoryEntry } from "../../../core/ports/files.ts";
 import { commandBytesMax } from "../../../core/scheduling/limits/work-limits.ts";
-import { closestMatch } from "../../shared/closest-match.ts";
 import type { CliContext } from "../context.ts";
 import { isIgnoredName } from "./file-names.ts";
 import { isDefinitionFile } from "./kinds/definitions.ts";

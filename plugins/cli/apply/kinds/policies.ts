@@ -1,6 +1,7 @@
 /** policies/NAME.hcl has a policy's rules, and the optional NAME.meta.json its other fields. */
 
 import { type Bytes, emptyBytes, text, utf8 } from "../../../../core/base/bytes.ts";
+import { closestMatch } from "../../../../core/base/text/closest-match.ts";
 import { foldCase } from "../../../../core/base/text/names.ts";
 import type { JsonObject } from "../../../../core/base/types/json.ts";
 import { formatParseError } from "../../../../core/formats/go/source-errors.ts";
@@ -8,7 +9,6 @@ import { goQuote } from "../../../../core/formats/go/text.ts";
 import { list, text as string, struct } from "../../../../core/formats/schema/schema.ts";
 import { finish } from "../../../../core/scheduling/limits/steps.ts";
 import { checkNewRules, findIgnoredWord } from "../../../../core/state/acl/rules.ts";
-import { closestMatch } from "../../../shared/closest-match.ts";
 import { policyDescriptor } from "../../acl/kinds.ts";
 import { PathAllocator } from "../file-names.ts";
 import { formatFields } from "../report.ts";

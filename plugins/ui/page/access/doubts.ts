@@ -1,6 +1,7 @@
 /** Finds what an agent would accept in a policy, although it has no effect. */
+
+import { closestMatch } from "../../../../core/base/text/closest-match.ts";
 import { finish } from "../../../../core/scheduling/limits/steps.ts";
-import { closestMatch } from "../../../shared/closest-match.ts";
 import { requestJson } from "../base/api.ts";
 import { defineMessages, displayName } from "../base/messages.ts";
 import type { AclRecord } from "./records.ts";

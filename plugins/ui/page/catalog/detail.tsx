@@ -1,7 +1,7 @@
 /** The parts that the pages of one service and of one node share. */
 
 import { type ComponentChildren, Fragment } from "preact";
-import { closestMatch } from "../../../shared/closest-match.ts";
+import { closestMatch } from "../../../../core/base/text/closest-match.ts";
 import { isTokenRejected, self } from "../base/agent.ts";
 import { useCommands } from "../base/commands.ts";
 import { perIdentity } from "../base/identity.ts";

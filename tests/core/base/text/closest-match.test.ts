@@ -1,5 +1,5 @@
-import { closestMatch } from "../../../plugins/shared/closest-match.ts";
-import { assert, describe, it } from "../../support/harness.ts";
+import { closestMatch } from "../../../../core/base/text/closest-match.ts";
+import { assert, describe, it } from "../../../support/harness.ts";
 
 const names = ["members", "monitor", "join", "kv", "get", "dataDir", "payment", "payments"];
 
