@@ -13,17 +13,10 @@
  * - Nothing runs in the background but watches, locks and registrations. shutdown.ts ends them.
  */
 import { type BasicClient, createClientParts } from "./create.ts";
-import type { AcquireLock } from "./lock.ts";
 import { type BasicClientOptions, basicClientRules, parseClientOptions } from "./options.ts";
 
 export { ConsulError } from "./errors.ts";
 export type * from "./types.ts";
-
-/** Few pages take a lock, so only those load the protocol. */
-const acquireLock: AcquireLock = async (agent, options) => {
-  const protocol = await import("../../core/client/lock/lock.ts");
-  return protocol.acquireLock(agent, options);
-};
 
 /**
  * Creates a small client for web pages, from options or from an address. It sends no request until
@@ -37,5 +30,5 @@ const acquireLock: AcquireLock = async (agent, options) => {
  * for await (const flags of kv.watchList("flags/")) console.log(flags);
  */
 export function createBasicClient(options: BasicClientOptions | string = {}): BasicClient {
-  return createClientParts(parseClientOptions(basicClientRules, options), acquireLock).client;
+  return createClientParts(parseClientOptions(basicClientRules, options)).client;
 }

@@ -6,7 +6,7 @@ import { withDefaults } from "./defaults.ts";
 import type { RegistrationOptions } from "./definition.ts";
 import { createHealth, type Health } from "./health.ts";
 import { createKv, type Kv } from "./kv.ts";
-import { type AcquireLock, type LockContext, type LockOptions, lock, type Work } from "./lock.ts";
+import { type LockContext, type LockOptions, lock, type Work } from "./lock.ts";
 import { type RequestOptions, requestRules, type WatchOptions, watchRules } from "./options.ts";
 import { type Registration, register } from "./register.ts";
 import { createServiceLookup, type Service, type ServiceOptions } from "./service.ts";
@@ -127,11 +127,7 @@ export interface ClientParts {
 
 export type LifecycleHooks = Partial<Pick<Lifecycle, "onChange" | "platform">>;
 
-export function createClientParts(
-  options: TransportOptions,
-  acquireLock: AcquireLock,
-  { onChange, platform }: LifecycleHooks = {},
-): ClientParts {
+export function createClientParts(options: TransportOptions, { onChange, platform }: LifecycleHooks = {}): ClientParts {
   const transport = createTransport(options);
   const lifecycle: Lifecycle = { options, participants: new Set(), report: transport.report, onChange, platform };
 
@@ -141,7 +137,7 @@ export function createClientParts(
     renewsToken: typeof options.token === "function",
     trackWatch: (end) => addParticipant(lifecycle, { end }),
   };
-  const lockContext: LockContext = { transport, lifecycle, acquireLock, sharings: new Map() };
+  const lockContext: LockContext = { transport, lifecycle, sharings: new Map() };
   const close = () => closeClient(lifecycle);
   const client: BasicClient = {
     kv: createKv(tracked),

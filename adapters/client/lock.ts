@@ -12,7 +12,7 @@ import {
   type Rules,
 } from "../../core/base/argument-rules.ts";
 import { messageOf } from "../../core/base/errors/message.ts";
-import type { AcquireOptions, acquireLock, HeldLock } from "../../core/client/lock/lock.ts";
+import { type AcquireOptions, acquireLock, type HeldLock } from "../../core/client/lock/lock.ts";
 import { parseArgument, parseOptions } from "./arguments.ts";
 import { withDefaults } from "./defaults.ts";
 import type { Value } from "./entry.ts";
@@ -22,9 +22,6 @@ import { encodeBody } from "./options.ts";
 import { addParticipant, type Lifecycle, rejectAsClosed } from "./shutdown.ts";
 import type { Transport } from "./transport.ts";
 import { abortAfter, linkedAbortController, whenAborted } from "./waiting.ts";
-
-/** The protocol is a parameter, so that the basic client can load it with its first lock. */
-export type AcquireLock = typeof acquireLock;
 
 /** In a Worker, one request can neither wait for another's promises nor rely on its timers. */
 const mayShare = globalThis.navigator?.userAgent !== "Cloudflare-Workers";
@@ -88,7 +85,6 @@ export interface LockContext {
   readonly sharings: Map<string | undefined, NonNullable<AcquireOptions["sharing"]>>;
   readonly transport: Transport;
   readonly lifecycle: Lifecycle;
-  readonly acquireLock: AcquireLock;
 }
 
 export async function lock<Result>(context: LockContext, key: string, work: Work<Result>, given?: LockOptions): Promise<Result> {
@@ -121,7 +117,7 @@ export async function lock<Result>(context: LockContext, key: string, work: Work
 }
 
 async function acquire(
-  { transport, lifecycle, acquireLock, sharings }: LockContext,
+  { transport, lifecycle, sharings }: LockContext,
   key: string,
   { limit = 1, ttl, wait = Infinity, value, signal, datacenter = lifecycle.options.datacenter }: Parsed<LockOptions>,
 ): Promise<HeldLock> {

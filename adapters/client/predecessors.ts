@@ -1,4 +1,5 @@
 /** Finds the instances that a new registration replaces, by the UID in their check's notes. */
+import { sameName } from "../../core/base/text/names.ts";
 import { type Definition, processTag } from "./definition.ts";
 import { type ConsulError, isRejection } from "./errors.ts";
 import type { RequestOptions } from "./options.ts";
@@ -72,9 +73,6 @@ interface Candidate extends ParsedUid {
 
 type Checks = Record<string, { readonly Notes: string; readonly Output: string; readonly ServiceID: string }>;
 type Services = Record<string, AgentService>;
-
-/** `sameName` is not used, because its Unicode tables would enlarge the portable client. */
-const equalsIgnoringCase = (left: string, right: string): boolean => left.toLowerCase() === right.toLowerCase();
 
 function parseUid(notes: string): ParsedUid | undefined {
   const match = uidPattern.exec(notes);
@@ -185,7 +183,7 @@ function replacesRunning(
 
   // Default IDs cannot be compared, because each copy of this module has its own tag.
   const comparesIds = candidate.hasChosenId || own.hasChosenId;
-  const isSameId = comparesIds ? equalsIgnoringCase(candidate.id, own.id) : isSameEndpoint;
+  const isSameId = comparesIds ? sameName(candidate.id, own.id) : isSameEndpoint;
   if (isSameId) return true;
 
   const isSameModule = identity.platform !== undefined && running.platform?.moduleUrl === identity.platform.moduleUrl;
@@ -208,7 +206,7 @@ async function replacesEnded(own: Definition, identity: RegistrationIdentity, ca
 }
 
 function hasSameName(own: Definition, { service }: Candidate): boolean {
-  return equalsIgnoringCase(service?.Service ?? "", own.name);
+  return sameName(service?.Service ?? "", own.name);
 }
 
 /** Compares the name, the address and the port. */
@@ -254,7 +252,7 @@ async function readList<Body>(transport: Transport, agent: string, list: string,
 /** Our agent has one check for all spellings of an ID. Consul's has one for each. */
 function findCheck(checks: Checks, id: string): Checks[string] | undefined {
   if (checks[id]) return checks[id];
-  const spelling = Object.keys(checks).find((key) => equalsIgnoringCase(key, id));
+  const spelling = Object.keys(checks).find((key) => sameName(key, id));
   return spelling === undefined ? undefined : checks[spelling];
 }
 

@@ -5,6 +5,7 @@
 
 import { parseDuration } from "./dates/parse-duration.ts";
 import { messageOf } from "./errors/message.ts";
+import { closestMatch } from "./text/closest-match.ts";
 
 /** Milliseconds, or a text with the units ms, s, m and h, such as "1m30s". */
 export type Duration = number | string;
@@ -163,16 +164,14 @@ export function createArgumentParser(toError: (message: string) => Error): Argum
   };
 }
 
-/** The names that other clients of Consul use. */
-const synonyms: Readonly<Record<string, string>> = { dc: "datacenter", host: "address" };
+/** Names that other libraries use for our options. They are too different to count as typos. */
+const synonyms: ReadonlyMap<string, string> = new Map([
+  ["dc", "datacenter"],
+  ["host", "address"],
+  ["log", "logger"],
+]);
 
-const nameDistanceMax = 2;
-
-/** The name with the fewest letters that only one of the two has. Undefined if none is close. */
+/** The known name that the caller probably meant, or undefined if none is similar. */
 export function nearestName(wrong: string, known: readonly string[]): string | undefined {
-  const word = `${synonyms[wrong] ?? wrong}`.toUpperCase();
-  const distance = (name: string): number =>
-    [...word, ...name].filter((letter) => word.includes(letter) !== name.includes(letter)).length;
-  const close = known.filter((name) => distance(name.toUpperCase()) <= nameDistanceMax);
-  return close.sort((left, right) => distance(left.toUpperCase()) - distance(right.toUpperCase()))[0];
+  return closestMatch(synonyms.get(wrong) ?? wrong, known);
 }

@@ -2,7 +2,6 @@
 import { isAscii } from "node:buffer";
 import { chmodSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
-import { minify } from "terser";
 import { libraryEntries } from "../packaging/manifest.mjs";
 import { root, treeOf } from "../setup/process.mjs";
 import { stampLines, writeStamp } from "../setup/stamp.cjs";
@@ -16,14 +15,6 @@ const outdir = resolve("dist.new");
 
 /** The maps name the files and lines of the sources, whose text would double the package. */
 const sourceMaps = { sourcemap: true, sourcesContent: false };
-
-/** Web pages download the basic client, and Terser makes esbuild's output 4 % smaller. */
-async function compress(file) {
-  const sourceMap = { content: readFileSync(`${file}.map`, "utf8"), url: `${basename(file)}.map` };
-  const { code, map } = await minify(readFileSync(file, "utf8"), { module: true, compress: { passes: 2 }, sourceMap });
-  writeFileSync(file, code);
-  writeFileSync(`${file}.map`, map);
-}
 
 function annotate(file, code) {
   // This spares Bun the time and memory to transpile a file again. Bun then reads it as Latin-1.
@@ -97,8 +88,7 @@ await build({ ...portable, entryPoints: { client: "adapters/client/fetch/fetch.t
 // The basic client is for web pages, so it needs no module of Node, Bun or Deno.
 const define = { "globalThis.process.getBuiltinModule": "undefined" };
 const basicClientBuild = { ...portable, entryPoints: { "client-basic": basicClient }, minify: true, define };
-await build({ ...basicClientBuild, splitting: true, chunkNames: "chunks/client-basic-[name]-[hash]" });
-await compress(join(outdir, "client-basic.mjs"));
+await build(basicClientBuild);
 const program = {
   ...common,
   ...sourceMaps,

@@ -37,7 +37,6 @@ const ofProgram = [
   "reflect-metadata",
   "saxes",
   "sorted-btree",
-  "terser",
   "tsyringe",
 ];
 

@@ -33,6 +33,8 @@ export function unpackOldRelease(): string {
 export function buildOldRelease(): string {
   const cwd = unpackOldRelease();
   replaceInFile(join(cwd, "core/version.ts"), /proconsulVersion = "[^"]+/, `$&${buildMetadata}`);
+  // Terser is not installed. That release used it only for its basic client.
+  replaceInFile(join(cwd, "scripts/build/build.mjs"), /^(import .* from "terser"|await compress\(.*\));$/gm, "");
   // Without .git, that release's scripts/consul uses this build as it is, and installs nothing.
   execFileSync(process.execPath, ["scripts/build/build.mjs"], { cwd });
   return join(cwd, "scripts/consul");

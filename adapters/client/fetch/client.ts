@@ -10,7 +10,6 @@ import {
   rule,
   timeLimit,
 } from "../../../core/base/argument-rules.ts";
-import { acquireLock } from "../../../core/client/lock/lock.ts";
 import { type ClientParts, createClientParts, type LifecycleHooks } from "../create.ts";
 import { withDefaults } from "../defaults.ts";
 import { ConsulError } from "../errors.ts";
@@ -81,7 +80,7 @@ export function assembleClient<OwnSender extends Sender>(
   createSender: (options: ClientOptions, transport: Transport, onPrepared: () => void) => OwnSender,
 ): AssembledClient<OwnSender> {
   const { as, plaintext = [], idleTimeout = idleTimeoutDefault, requestTimeout = requestTimeoutDefault } = options;
-  const { client: basicClient, transport, tracked, lifecycle } = createClientParts(options, acquireLock, hooks);
+  const { client: basicClient, transport, tracked, lifecycle } = createClientParts(options, hooks);
   let leaveShutdown: (() => void) | undefined;
 
   // An agent holds on to each of its clients that has a participant, so an idle one must have none.

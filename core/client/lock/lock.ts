@@ -8,9 +8,6 @@
  *    ├─────► lease.ts                                                        is the session still ours?
  *    └─────► pool.ts ─► sessions.ts, poller.ts                               what many locks share
  * ```
- *
- * `proconsul/client/basic` loads this folder as a separate file, so it must import no module that
- * the client imports, too.
  */
 
 import type { Cancel } from "../../base/types/cancel.ts";

@@ -5,7 +5,6 @@ import { processTag } from "../../../../adapters/client/definition.ts";
 import { platform as systemPlatform } from "../../../../adapters/client/mesh/platform.ts";
 import type { Platform } from "../../../../adapters/client/platform.ts";
 import { singleton } from "../../../../adapters/client/singleton.ts";
-import { acquireLock } from "../../../../core/client/lock/lock.ts";
 import { assert } from "../../../support/harness.ts";
 import { FakeAgent, silence, status } from "../fake-agent.ts";
 import { durationOf, itInVirtualTime, now, pendingTimers, sleep } from "./virtual-time.ts";
@@ -23,7 +22,7 @@ function start(address = ["a"], network = "here") {
     bindLoopbackPort: async (port) => (port === 1 || held.has(port) ? undefined : hold(port || 9)),
     lockInstanceId: async (id) => hold(id),
   };
-  const consul = createClientParts({ ...agent.options, address }, acquireLock, { platform }).client;
+  const consul = createClientParts({ ...agent.options, address }, { platform }).client;
   return {
     agent,
     consul,
