@@ -12,6 +12,7 @@
 import type { promises, Stats } from "node:fs";
 import { lazyBuiltin } from "./builtin.ts";
 import { errnoOf } from "./go-errors.ts";
+import { isReplaceable, isSticky, linksMax, type Trust } from "./path-trust.ts";
 import { ifReadable, isGranted, readOptionalText } from "./permissions.ts";
 
 const fs = lazyBuiltin<typeof import("node:fs")>("node:fs");
@@ -19,13 +20,7 @@ const timers = lazyBuiltin<typeof import("node:timers/promises")>("node:timers/p
 
 /** Linux's O_PATH. Such a descriptor refers to a file of any kind, without opening it. */
 const pathOnlyFlag = 0o1000_0000;
-const othersWrite = 0o022;
-/**
- * The sticky bit. In a directory that has it, such as /tmp, only an entry's owner can replace it.
- */
-const sticky = 0o1000;
-/** The maximum number of symbolic links in one path, as in Linux. */
-const linksMax = 40;
+const onlyRoot: Trust = { uid: 0 };
 /** Twice the longest step of the kernel's clock for file times. */
 const fileTimeStepMillis = 20;
 
@@ -216,7 +211,7 @@ class Resolver {
     const entry = { path, shownPath: `${directory.shownPath}/${name}`, directory: directory.stats };
     if (this.#handles.length === 0) {
       const stats = await unlessMissing(this.#lstat(path));
-      this.hasReplaceableName ||= name === ".." || isReplaceable(directory.stats, stats);
+      this.hasReplaceableName ||= name === ".." || isReplaceable(directory.stats, stats, onlyRoot);
       if (!this.hasReplaceableName || !canPin() || stats === undefined) return { ...entry, stats };
     }
     const pinned = await unlessMissing(this.#pin(path, fs().constants.O_NOFOLLOW));
@@ -242,7 +237,7 @@ class Resolver {
   async #follow(directory: ExistingEntry, name: string, link: ExistingEntry): Promise<Entry> {
     if (++this.#links > linksMax) throw systemError("ELOOP");
     const path = `${directory.path}/${name}`;
-    const isInSharedDirectory = isReplaceable(directory.stats, link.stats);
+    const isInSharedDirectory = isReplaceable(directory.stats, link.stats, onlyRoot);
     const { uid } = link.stats;
 
     let target: Entry;
@@ -271,16 +266,9 @@ class Resolver {
   }
 }
 
-/** Whether a user other than root can replace or create this entry of the directory. */
-function isReplaceable(directory: Stats, entry: Stats | undefined): boolean {
-  if (directory.uid !== 0) return true;
-  if ((directory.mode & othersWrite) === 0) return false;
-  return (directory.mode & sticky) === 0 || entry?.uid !== 0;
-}
-
 /** Whether the entry belongs to a third user, in a directory such as /tmp. */
 function isStrangerIn(directory: Stats, entry: Stats): boolean {
-  return (directory.mode & sticky) !== 0 && entry.uid !== 0 && entry.uid !== directory.uid;
+  return isSticky(directory) && entry.uid !== 0 && entry.uid !== directory.uid;
 }
 
 /**
@@ -299,7 +287,7 @@ async function readUnchangedLink(path: string, { stats, shownPath }: ExistingEnt
 
 /** Refuses the other ways in which a name can stand for something else: pipes and hard links. */
 function requireOwnName({ stats, directory, shownPath }: Entry): void {
-  if (stats === undefined || directory === undefined || !isReplaceable(directory, undefined)) return;
+  if (stats === undefined || directory === undefined || !isReplaceable(directory, undefined, onlyRoot)) return;
   if (stats.isFIFO() && stats.uid !== 0) throw refusal(`${shownPath} is a pipe of user ${stats.uid}`);
   // With the kernel's hard link protection, users can link only their own files, so the link
   // probably belongs to a backup.
@@ -315,7 +303,7 @@ function requireNotPrepared(
   if (directory === undefined || !stats.isFile() || stats.uid === 0) return;
   // The kernel cannot apply its own rule for /tmp to a file that is opened through a descriptor.
   const isProtected = isStrangerIn(directory, stats) && isKernelProtectionOn("protected_regular");
-  if (isProtected || (replacesContent && isReplaceable(directory, stats)))
+  if (isProtected || (replacesContent && isReplaceable(directory, stats, onlyRoot)))
     throw refusal(`${shownPath} belongs to user ${stats.uid}, who could read it`);
 }
 
