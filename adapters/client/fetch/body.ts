@@ -53,16 +53,9 @@ export function normalizeBody(body: unknown): BodyInit | Promise<BodyInit> {
   throw new ConsulError("bad-request", `options.body must be ${expected}`);
 }
 
-/**
- * Bun's encoder reads all files into memory. But before Bun 1.5, only it sees the name that a file
- * has in a form. And ours needs the size of each file in advance.
- */
+/** Our encoder needs the size of each file in advance. Bun's reads all files into memory. */
 function needsBunEncoder(form: FormData): boolean {
-  const probe = new FormData();
-  probe.set("file", new File([], "own"), "given");
-  const hasUnknownSize = (value: FormDataEntryValue) => value instanceof Blob && [0, Infinity].includes(value.size);
-  const losesGivenName = (probe.get("file") as File).name !== "given";
-  return losesGivenName || [...form.values()].some(hasUnknownSize);
+  return [...form.values()].some((value) => value instanceof Blob && [0, Infinity].includes(value.size));
 }
 
 /** A pipe has the size Infinity. A missing file, and one that the kernel generates, have 0. */

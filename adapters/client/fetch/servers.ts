@@ -45,7 +45,7 @@ diagnostics?.subscribe("fastify.initialization", (message) => {
   const { fastify } = message as { readonly fastify: AnyServer };
   fastifyApps.set(fastify.server!, fastify);
 });
-/** Bun 1.4 does not publish its servers, and one may have started before this module loaded. */
+/** A server may have started before this module loaded. Bun does not list its active resources. */
 const mayHaveMissedServers = !diagnostics || "Bun" in globalThis || hasTcpServer();
 
 function hasTcpServer(): boolean {

@@ -7,8 +7,8 @@ const inspector = lazyBuiltin<typeof import("node:inspector")>("node:inspector")
 const openingMax = 2_000;
 
 /**
- * Closes the debugger that Deno opens at SIGUSR1. Nothing keeps Deno from opening it, from version
- * 2.9.2 on. Operators send the signal to see the metrics, and expect no further port.
+ * Closes the debugger that Deno opens at SIGUSR1. Nothing keeps Deno from opening it. Operators
+ * send the signal to see the metrics, and expect no further port.
  */
 export function closeDebuggerAtSignal(): void {
   process.on("SIGUSR1", () => {

@@ -13,8 +13,7 @@ export async function processUsage(): Promise<ProcessUsage> {
   const limits = readOptionalText("/proc/self/limits") ?? "";
   const traffic = readOptionalText("/proc/self/net/netstat") ?? "";
   return {
-    // Older releases of Deno always return zeros.
-    cpuSeconds: user + system > 0 ? (user + system) / 1e6 : undefined,
+    cpuSeconds: (user + system) / 1e6,
     startedAt: performance.timeOrigin,
     residentBytes: residentBytes(),
     virtualBytes: virtualBytesIn(status),
