@@ -1,7 +1,7 @@
 /**
  * The direct message in which an agent that cannot update the catalog tells the servers of its
  * failing checks. Every member can read or forge it, so it holds no output, and can only make a
- * status worse. Servers of data format 1 read it as an empty report of warnings, and ignore it.
+ * status worse.
  *
  *   failure-sender.ts ──gossip port──► each server ──failure-receiver.ts, on the leader──► catalog
  */

@@ -5,7 +5,7 @@
  * programs such as Vault delete millions of them.
  */
 
-import type { AgentConfig, Logger } from "../../core/interfaces/plugin/mod.ts";
+import type { AgentConfig } from "../../core/interfaces/plugin/mod.ts";
 import { hashSecret } from "../../core/state/acl/secrets.ts";
 import type { TokenRecord } from "../../core/state/catalog/model/acl-records.ts";
 import type { Command, CommandResult } from "../../core/state/catalog/model/commands.ts";
@@ -13,7 +13,6 @@ import type { AclRecordDependencies } from "./records.ts";
 
 interface RevocationOptions extends AclRecordDependencies {
   readonly config: Pick<AgentConfig, "acl">;
-  readonly logger: Logger;
 }
 
 export const initialTokenDescription = "Initial Management Token";
@@ -30,16 +29,8 @@ export async function revokeConfiguredSecrets(
   log: { write(command: Command): Promise<CommandResult> },
   tokens: readonly TokenRecord[],
 ): Promise<void> {
-  for (const token of tokens.filter((token) => mayBeConfigured(options, token))) {
-    const result = await log.write({ kind: "aclRevoke", secretHash: token.secretHash });
-    // The deletion goes ahead, because a leaked token must not outlast a rolling upgrade.
-    if (result.kind === "rejected")
-      options.logger.log(
-        "warn",
-        "The next leader may create this deleted token again from acl.tokens.initial_management. If so, delete it after the upgrade",
-        { accessorID: token.id, error: result.message },
-      );
-  }
+  for (const token of tokens.filter((token) => mayBeConfigured(options, token)))
+    await log.write({ kind: "aclRevoke", secretHash: token.secretHash });
 }
 
 /** Other servers may have another secret in their configuration, or this one may have none. */

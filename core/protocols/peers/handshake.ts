@@ -20,6 +20,8 @@ import { encodeFrame, type FrameReader, frameType } from "./frames.ts";
 /** The first byte on the server port. core/protocols/rpc/first-byte.ts calls it `ownRaft`. */
 const protocolByte = 16;
 export const protocolVersion = 2;
+/** The data format of 1.0.0-rc.5, the oldest release from which a rolling upgrade works. */
+const peerFormatMin = 2;
 export const helloBytesMax = 4096;
 /** How many bytes may wait to be sent to one server. */
 export const sendQueueBytesMax = 48 * 1024 * 1024;
@@ -67,7 +69,15 @@ export async function exchangeHello(stream: ByteStream, reader: FrameReader, hel
   const response = frame.type === frameType.hello ? decodeHello(frame.body) : undefined;
   if (response === undefined) throw rejected("handshake failed: the peer is not a Proconsul server");
   if (response.from !== hello.to) throw rejected(`the server at this address has a different node ID: ${response.from}`);
+  const tooOld = formatRejectReason(response);
+  if (tooOld !== undefined) throw rejected(tooOld);
   return response;
+}
+
+/** Returns the reason if the sender's release is too old to share a log with this one. */
+export function formatRejectReason({ from, format }: Hello): string | undefined {
+  if (format >= peerFormatMin) return undefined;
+  return `the server ${from} runs a release before 1.0.0-rc.5: upgrade all servers to 1.0.0-rc.5 first`;
 }
 
 export function encodeHello(hello: Hello): Bytes {

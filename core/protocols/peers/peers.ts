@@ -33,6 +33,7 @@ import {
   encodeFailure,
   encodeHello,
   encodePong,
+  formatRejectReason,
   type Hello,
   helloBytesMax,
   protocolVersion,
@@ -346,6 +347,8 @@ export class Peers {
   #rejectReasonOf(hello: Hello): string | undefined {
     const { nodeId, datacenter } = this.#options;
     if (hello.version !== protocolVersion) return `version ${hello.version} of the protocol is not supported by this server`;
+    const tooOld = formatRejectReason(hello);
+    if (tooOld !== undefined) return tooOld;
     if (hello.datacenter !== datacenter) return `this server belongs to the datacenter ${datacenter}`;
     if (hello.to !== nodeId) return `node ID mismatch: this is the server ${nodeId}`;
     if (hello.from === nodeId) return "both servers have the same node ID";

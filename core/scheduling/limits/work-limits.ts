@@ -167,7 +167,7 @@ export const intentionsPerDestinationMax = 5000;
 export const intentionsBytesMax = 4 * 1024 * 1024;
 /** Up to this many intentions of a destination all get the index of a change to one of them. */
 export const reindexedIntentionsMax = 1000;
-/** The lower limits of data format 1. They apply to its logs, and while one of its servers runs. */
+/** The lower limits of data format 1. They apply when its logs are replayed. */
 export const formatOneLimits = {
   intentionsPerDestination: 1000,
   intentionsBytes: 512 * 1024,

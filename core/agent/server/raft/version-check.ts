@@ -51,7 +51,7 @@ const requiredFormats: Readonly<Record<Command["kind"], number>> = {
 
 function requiredFormatOf(command: Command): number {
   if ("fenceMin" in command || (command.kind === "barrier" && command.clusterId !== undefined)) return 3;
-  return "indexMin" in command ? 2 : requiredFormats[command.kind];
+  return requiredFormats[command.kind];
 }
 
 /** A server that has not answered since this one started is ignored: it may be gone for good. */

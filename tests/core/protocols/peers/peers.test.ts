@@ -9,7 +9,13 @@ import type { Clock } from "../../../../core/ports/clock.ts";
 import type { Address } from "../../../../core/ports/net.ts";
 import type { ByteStream } from "../../../../core/ports/streams.ts";
 import { encodeFrame, FrameReader, frameType, Outbox } from "../../../../core/protocols/peers/frames.ts";
-import { decodeFailure, encodeFailure, encodeHello, type ServerSelfReport } from "../../../../core/protocols/peers/handshake.ts";
+import {
+  decodeFailure,
+  encodeFailure,
+  encodeHello,
+  exchangeHello,
+  type ServerSelfReport,
+} from "../../../../core/protocols/peers/handshake.ts";
 import { Peers } from "../../../../core/protocols/peers/peers.ts";
 import { dataFormat } from "../../../../core/version.ts";
 import { assert, describe, it } from "../../../support/harness.ts";
@@ -258,6 +264,21 @@ describe("the peer transport between two servers", () => {
       ids.map((id) => a.peers.formatOf(id)),
       [dataFormat, dataFormat + 1, undefined],
     );
+  });
+
+  it("a server neither dials nor accepts a server of a release before 1.0.0-rc.5", async () => {
+    const world = new VirtualWorld();
+    const a = await side(world, "a", "10.0.0.1");
+    const hello = helloOf({ from: "old", to: "a", format: 1 });
+    const streams = world.streams("10.0.0.2");
+    await streams.listen(at("10.0.0.2"), (stream) => void stream.write(encodeFrame(frameType.hello, encodeHello(hello))));
+    a.peers.connectTo(new Map([["old", located("10.0.0.2")]]));
+    await world.pass(100);
+    assert.equal(a.peers.isConnected("old"), false);
+
+    const stream = await world.settle(streams.connect(at("10.0.0.1"), { timeout: 1000 }));
+    const greeting = exchangeHello(stream, new FrameReader(stream), hello);
+    await assert.rejects(world.settle(greeting), /the server old runs a release before 1.0.0-rc.5/);
   });
 
   it("the peer transport carries messages and requests between servers, also a message sent while dialing", async () => {
