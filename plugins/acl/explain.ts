@@ -13,119 +13,162 @@ import { type AclDecisionExplanation, authorizationRequestOf, type PolicySuggest
 const notesMax = 20;
 /** Added to a prefix, this gives a name that has no rule of its own. */
 const unnamed = "\uffff";
+const aclWriteNote = 'With acl = "write", the token can give itself every other right.';
+const anonymousNote = "Everybody has the permissions of the anonymous token. Give programs and agents their own tokens instead.";
 
+/** The rules of one token, in the forms that an explanation needs. */
+interface TokenRules {
+  /** The policies and identities that count in this datacenter. */
+  readonly localSources: readonly TokenRuleSource[];
+  /** Those that count only in other datacenters. */
+  readonly remoteSources: readonly TokenRuleSource[];
+  /** The merged rules as they were written, by their `ruleKeyOf`. */
+  readonly written: ReadonlyMap<string, Rule>;
+  /** The merged rules, and the intention rules that the service rules imply. */
+  readonly effective: readonly Rule[];
+}
+
+function* tokenRulesOf({ grants }: Caller, datacenter: string): Steps<TokenRules> {
+  if (grants === undefined) return { localSources: [], remoteSources: [], written: new Map(), effective: [] };
+
+  const rules = yield* tokenRulesInDatacenter(grants, datacenter);
+  const merged = yield* mergeRules(rules);
+  const written = new Map<string, Rule>();
+  yield* visitAll(merged, (rule) => written.set(ruleKeyOf(rule), rule));
+
+  const intentionRules = yield* withImpliedIntentions(merged);
+  const otherRules = merged.filter(({ resource }) => resource !== "intention");
+  const sources = yield* ruleSourcesOf(grants);
+  return {
+    localSources: sources.filter((source) => appliesInDatacenter(source, datacenter)),
+    remoteSources: sources.filter((source) => !appliesInDatacenter(source, datacenter)),
+    written,
+    effective: otherRules.concat(intentionRules),
+  };
+}
+
+/** Its methods are generators, because a token can have too many rules for one turn. */
 export class AclExplainer {
   readonly #subject: Caller;
-  readonly #localSources: readonly TokenRuleSource[];
-  readonly #remoteSources: readonly TokenRuleSource[];
-  /** The merged rules by their subject, as they were written. */
-  readonly #written = new Map<string, Rule>();
-  readonly #effective: readonly Rule[];
+  readonly #rules: TokenRules;
 
-  private constructor(subject: Caller, datacenter: string, sources: readonly TokenRuleSource[], effective: readonly Rule[]) {
+  private constructor(subject: Caller, rules: TokenRules) {
     this.#subject = subject;
-    this.#localSources = sources.filter((source) => appliesInDatacenter(source, datacenter));
-    this.#remoteSources = sources.filter((source) => !appliesInDatacenter(source, datacenter));
-    this.#effective = effective;
+    this.#rules = rules;
   }
 
   static *about(subject: Caller, datacenter: string): Steps<AclExplainer> {
-    const { grants } = subject;
-    const merged = grants === undefined ? [] : yield* mergeRules(yield* tokenRulesInDatacenter(grants, datacenter));
-    const effective = merged.filter(({ resource }) => resource !== "intention").concat(yield* withImpliedIntentions(merged));
-    const explainer = new AclExplainer(subject, datacenter, grants === undefined ? [] : yield* ruleSourcesOf(grants), effective);
-    yield* visitAll(merged, (rule) => explainer.#written.set(ruleKeyOf(rule), rule));
-    return explainer;
+    const rules = yield* tokenRulesOf(subject, datacenter);
+    return new AclExplainer(subject, rules);
   }
 
+  /** Names the rule that decides about `permission`, and after a denial the rules to add. */
   *explain(permission: Permission): Steps<AclDecisionExplanation> {
     const { isAllowed, rule } = this.#subject.authorizer.decide(permission);
     const decision = { AccessorID: this.#subject.accessor, ...authorizationRequestOf(permission), Allow: isAllowed };
-    const [unreadable] = this.#parseErrorNotes();
-    if (unreadable !== undefined) return { ...decision, Reason: unreadable, Rule: "", Sources: [], WouldAllow: "", Notes: [] };
-    const written = rule && this.#asWritten(rule);
-    const missing = isAllowed ? [] : this.#missing(permission);
-    return {
-      ...decision,
-      Reason: rule === undefined ? defaultReason(permission, isAllowed) : ruleReason(permission, rule),
-      Rule: written === undefined ? "" : yield* this.#text([written]),
-      Sources: (written === undefined ? [] : this.#sourcesOf(written)).map(({ kind, name, role }) => ({
-        Kind: kind,
-        Name: name,
-        Role: role,
-      })),
-      WouldAllow: yield* this.#text(missing),
-      Notes: isAllowed ? [] : [...(yield* this.#denyRuleNotes(missing)), ...this.#otherDatacenterNotes(permission)],
-    };
+
+    const [parseError] = this.#parseErrorNotes();
+    if (parseError !== undefined) return { ...decision, Reason: parseError, Rule: "", Sources: [], WouldAllow: "", Notes: [] };
+
+    const reason = rule === undefined ? defaultReason(permission, isAllowed) : ruleReason(permission, rule);
+    const origin = yield* this.#originOf(rule);
+    const explained = { ...decision, Reason: reason, ...origin };
+    if (isAllowed) return { ...explained, WouldAllow: "", Notes: [] };
+
+    const missing = this.#missingRules(permission);
+    const wouldAllow = yield* this.#formatRules(missing);
+    const denyNotes = yield* this.#denyRuleNotes(missing);
+    return { ...explained, WouldAllow: wouldAllow, Notes: [...denyNotes, ...this.#otherDatacenterNotes(permission)] };
   }
 
   /** The least-privilege rules that allow all of `denied`. No name is widened to a prefix. */
   *suggest(denied: readonly Permission[]): Steps<PolicySuggestion> {
-    const distinct = new Map(denied.map((permission) => [JSON.stringify(authorizationRequestOf(permission)), permission]));
-    const stillDenied = [...distinct.values()].filter((permission) => !this.#subject.authorizer.decide(permission).isAllowed);
+    const { accessor, authorizer } = this.#subject;
+    const stillDenied = withoutDuplicates(denied).filter((permission) => !authorizer.decide(permission).isAllowed);
+
     const missing: Rule[][] = [];
     for (const permission of stillDenied) {
-      missing.push(this.#missing(permission));
+      missing.push(this.#missingRules(permission));
       yield;
     }
+
     const merged = yield* mergeRules(missing.flat());
-    const trees = merged.filter(({ isPrefix, level }) => isPrefix && level === "write");
-    const isImplied = (rule: Rule): boolean =>
-      this.#asWritten(rule) === undefined && trees.some((tree) => tree !== rule && covers(tree, rule));
-    const rules = merged.filter((rule) => !isImplied(rule));
-    const unreadable = this.#parseErrorNotes();
-    const Notes = unreadable.length > 0 ? unreadable : yield* this.#denyRuleNotes(rules);
-    if (rules.some(({ resource, level }) => resource === "acl" && level === "write")) {
-      Notes.push('With acl = "write", the token can give itself every other right.');
-    }
-    if (rules.length > 0 && this.#subject.accessor === anonymousToken.accessor) {
-      Notes.push("Everybody has the permissions of the anonymous token. Give programs and agents their own tokens instead.");
-    }
-    return {
-      AccessorID: this.#subject.accessor,
-      Rules: yield* this.#text(rules),
-      Denied: stillDenied.map(authorizationRequestOf),
-      Notes,
-    };
+    const rules = this.#withoutRedundantRules(merged);
+    const text = yield* this.#formatRules(rules);
+    const notes = yield* this.#suggestionNotes(rules);
+    return { AccessorID: accessor, Rules: text, Denied: stillDenied.map(authorizationRequestOf), Notes: notes };
+  }
+
+  /** The text of the rule that has decided, and the policies and identities that contain it. */
+  *#originOf(rule: Rule | undefined): Steps<Pick<AclDecisionExplanation, "Rule" | "Sources">> {
+    const written = rule && this.#asWritten(rule);
+    if (written === undefined) return { Rule: "", Sources: [] };
+
+    const text = yield* this.#formatRules([written]);
+    const sources = this.#sourcesOf(written).map(({ kind, name, role }) => ({ Kind: kind, Name: name, Role: role }));
+    return { Rule: text, Sources: sources };
   }
 
   /**
    * The rules to add. Write access to a prefix must also override each weaker rule under that
    * prefix.
    */
-  #missing(permission: Permission): Rule[] {
+  #missingRules(permission: Permission): Rule[] {
     const { resource, action, name = "" } = permission;
     const level = action === "write-prefix" ? "write" : action;
     if (!coversManyNames(permission)) return [{ resource, name, isPrefix: false, level }];
+
     const tree: Rule = { resource, name: action === "write-prefix" ? name : "", isPrefix: true, level };
-    const inside = level === "write" ? this.#effective.filter((rule) => covers(tree, rule) && !permits(rule, level)) : [];
-    return [tree, ...inside.map((rule) => ({ ...rule, level }))];
+    if (level !== "write") return [tree];
+
+    const weaker = this.#rules.effective.filter((rule) => covers(tree, rule) && !permits(rule, level));
+    return [tree, ...weaker.map((rule) => ({ ...rule, level }))];
   }
 
+  /** A rule under a writable prefix is needed only to override a rule that the token has. */
+  #withoutRedundantRules(rules: readonly Rule[]): Rule[] {
+    const trees = rules.filter(isWritablePrefix);
+    return rules.filter((rule) => {
+      const overrides = this.#asWritten(rule) !== undefined;
+      return overrides || !trees.some((tree) => tree !== rule && covers(tree, rule));
+    });
+  }
+
+  *#suggestionNotes(rules: readonly Rule[]): Steps<string[]> {
+    let notes = this.#parseErrorNotes();
+    if (notes.length === 0) notes = yield* this.#denyRuleNotes(rules);
+
+    if (rules.some(({ resource, level }) => resource === "acl" && level === "write")) notes.push(aclWriteNote);
+    if (rules.length > 0 && this.#subject.accessor === anonymousToken.accessor) notes.push(anonymousNote);
+    return notes;
+  }
+
+  /** Names the token's "deny" rules that would win over the missing rules. */
   *#denyRuleNotes(missing: readonly Rule[]): Steps<string[]> {
     const notes: string[] = [];
-    for (const wanted of yield* mergeRules(missing)) {
+    const wantedRules = yield* mergeRules(missing);
+    for (const wanted of wantedRules) {
       yield;
-      const conflictingRule = this.#written.get(ruleKeyOf(wanted));
-      if (conflictingRule?.level !== "deny") continue;
-      const holders = this.#sourcesOf(conflictingRule).map(sourceText).join(" and ");
-      notes.push(
-        `Remove ${yield* this.#text([conflictingRule])} from ${holders} first: "deny" wins over every other rule for the same name.`,
-      );
+      const conflicting = this.#rules.written.get(ruleKeyOf(wanted));
+      if (conflicting?.level !== "deny") continue;
+
+      const text = yield* this.#formatRules([conflicting]);
+      const holders = this.#sourcesOf(conflicting).map(sourceText).join(" and ");
+      notes.push(`Remove ${text} from ${holders} first: "deny" wins over every other rule for the same name.`);
       if (notes.length === notesMax) break;
     }
     return notes;
   }
 
   #otherDatacenterNotes({ resource, action, name = "" }: Permission): string[] {
-    return this.#remoteSources
+    return this.#rules.remoteSources
       .filter(({ rules }) => rules?.some((rule) => covers(rule, { resource, name }) && permits(rule, action)))
       .slice(0, notesMax)
       .map((source) => `The ${sourceText(source)} has a rule for this, but counts only in ${source.datacenters.join(", ")}.`);
   }
 
   #parseErrorNotes(): string[] {
-    return this.#localSources
+    return this.#rules.localSources
       .filter(({ rules }) => rules === undefined)
       .map(
         (source) =>
@@ -137,40 +180,69 @@ export class AclExplainer {
    * Finds a rule as it was written. An implied intention rule comes from the rule for its service.
    */
   #asWritten(rule: Rule): Rule | undefined {
-    return (
-      this.#written.get(ruleKeyOf(rule)) ??
-      (rule.resource === "intention" ? this.#asWritten({ ...rule, resource: "service" }) : undefined)
-    );
+    const written = this.#rules.written.get(ruleKeyOf(rule));
+    if (written !== undefined || rule.resource !== "intention") return written;
+    return this.#rules.written.get(ruleKeyOf({ ...rule, resource: "service" }));
   }
 
   #sourcesOf(written: Rule): readonly TokenRuleSource[] {
     const isSame = (rule: Rule): boolean => rule.level === written.level && ruleKeyOf(rule) === ruleKeyOf(written);
-    return this.#localSources.filter(({ rules }) => rules?.some(isSame));
+    return this.#rules.localSources.filter(({ rules }) => rules?.some(isSame));
   }
 
   /**
    * Formats rules as HCL. One block covers both a service and its intentions, so a block that
    * changes one of the two must preserve the access to the other.
    */
-  *#text(rules: readonly Rule[]): Steps<string> {
+  *#formatRules(rules: readonly Rule[]): Steps<string> {
     const stated = new Set(rules.map(ruleKeyOf));
-    const mayWrite = (counterpart: Rule): boolean =>
-      rules.some((rule) => rule.level === "write" && rule.isPrefix && covers(rule, counterpart)) ||
-      this.#subject.authorizer.allows(
-        counterpart.resource,
-        "write",
-        counterpart.isPrefix || counterpart.name === "*" ? counterpart.name + unnamed : counterpart.name,
-      );
-    const counterparts = rules.flatMap((rule): Rule[] => {
-      if (rule.resource !== "service" && rule.resource !== "intention") return [];
-      const counterpart: Rule = { ...rule, resource: rule.resource === "service" ? "intention" : "service", level: "write" };
-      if (stated.has(ruleKeyOf(counterpart))) return [];
-      const written = this.#asWritten(counterpart);
-      if (counterpart.resource === "intention") return written === undefined && mayWrite(counterpart) ? [counterpart] : [];
-      return [written ?? (mayWrite(counterpart) ? counterpart : { ...counterpart, level: "read" })];
-    });
-    return rulesText(yield* mergeRules([...rules, ...counterparts]));
+    const lacks = (rule: Rule): boolean => !stated.has(ruleKeyOf(rule));
+
+    const completed = [...rules];
+    for (const rule of rules) {
+      if (rule.resource === "intention") {
+        const service: Rule = { ...rule, resource: "service" };
+        if (lacks(service)) completed.push(this.#withCurrentLevel(service, rules));
+      }
+      if (rule.resource === "service") {
+        const intention: Rule = { ...rule, resource: "intention", level: "write" };
+        if (lacks(intention) && this.#wouldLoseWrite(intention, rules)) completed.push(intention);
+      }
+    }
+
+    const merged = yield* mergeRules(completed);
+    return rulesText(merged);
   }
+
+  /** A block must have a level for its service. This one keeps the access that the token has. */
+  #withCurrentLevel(service: Rule, added: readonly Rule[]): Rule {
+    const written = this.#asWritten(service);
+    if (written !== undefined) return written;
+    return { ...service, level: this.#mayWrite(service, added) ? "write" : "read" };
+  }
+
+  /** A new block for a service implies read access to its intentions, which hides a wider rule. */
+  #wouldLoseWrite(intention: Rule, added: readonly Rule[]): boolean {
+    return this.#asWritten(intention) === undefined && this.#mayWrite(intention, added);
+  }
+
+  /** Whether the token may write what `subject` names, already or by a prefix in `added`. */
+  #mayWrite(subject: Rule, added: readonly Rule[]): boolean {
+    if (added.some((rule) => isWritablePrefix(rule) && covers(rule, subject))) return true;
+
+    const standsForMany = subject.isPrefix || subject.name === "*";
+    const name = standsForMany ? subject.name + unnamed : subject.name;
+    return this.#subject.authorizer.allows(subject.resource, "write", name);
+  }
+}
+
+function withoutDuplicates(permissions: readonly Permission[]): Permission[] {
+  const byRequest = new Map(permissions.map((permission) => [JSON.stringify(authorizationRequestOf(permission)), permission]));
+  return [...byRequest.values()];
+}
+
+function isWritablePrefix({ isPrefix, level }: Rule): boolean {
+  return isPrefix && level === "write";
 }
 
 function coversManyNames({ resource, action, name }: Permission): boolean {
@@ -184,7 +256,8 @@ function covers(rule: Rule, { resource, name }: Pick<Rule, "resource" | "name">)
 }
 
 function sourceText({ kind, name, role }: TokenRuleSource): string {
-  return `${kind.replace("-", " ")} "${name}"${role === "" ? "" : ` of role "${role}"`}`;
+  const source = `${kind.replace("-", " ")} "${name}"`;
+  return role === "" ? source : `${source} of role "${role}"`;
 }
 
 function defaultReason({ resource }: Permission, isAllowed: boolean): string {
@@ -193,25 +266,35 @@ function defaultReason({ resource }: Permission, isAllowed: boolean): string {
 }
 
 function ruleReason(permission: Permission, rule: Rule): string {
-  const effect = rule.level === "deny" ? "denies" : `gives ${permits(rule, permission.action) ? "" : "only "}"${rule.level}"`;
+  const effect = effectText(permission, rule);
   if (permission.name === undefined) return `The rule for "${rule.resource}" ${effect}.`;
   if (coversManyNames(permission)) return `A rule that applies to some or all of these names ${effect}.`;
-  return `The rule ${rule.isPrefix ? "with the longest matching prefix" : "for exactly this name"} ${effect}.`;
+  if (rule.isPrefix) return `The rule with the longest matching prefix ${effect}.`;
+  return `The rule for exactly this name ${effect}.`;
+}
+
+function effectText({ action }: Permission, rule: Rule): string {
+  if (rule.level === "deny") return "denies";
+  return permits(rule, action) ? `gives "${rule.level}"` : `gives only "${rule.level}"`;
 }
 
 /** One line for each merged rule. A rule about intentions joins that of its service. */
 export function rulesText(rules: readonly Rule[]): string {
   const levels = new Map(rules.map((rule) => [ruleKeyOf(rule), rule.level]));
-  const lineOf = (rule: Rule): string => {
+
+  function lineOf(rule: Rule): string {
     const { resource, name, isPrefix, level } = rule;
     if (!isNamedResource(resource)) return `${resource} = "${level}"`;
+
+    const keyword = isPrefix ? `${resource}_prefix` : resource;
+    const attributes = [`policy = "${level}"`];
     const intentions = resource === "service" ? levels.get(ruleKeyOf({ ...rule, resource: "intention" })) : undefined;
-    return `${resource}${isPrefix ? "_prefix" : ""} ${hclQuote(name)} { policy = "${level}"${intentions ? ` intentions = "${intentions}"` : ""} }`;
-  };
-  return rules
-    .filter(({ resource }) => resource !== "intention")
-    .map(lineOf)
-    .join("\n");
+    if (intentions !== undefined) attributes.push(`intentions = "${intentions}"`);
+    return `${keyword} ${hclQuote(name)} { ${attributes.join(" ")} }`;
+  }
+
+  const withOwnLine = rules.filter(({ resource }) => resource !== "intention");
+  return withOwnLine.map(lineOf).join("\n");
 }
 
 /** HCL takes everything from "${" on literally, even a closing quote. So that is escaped, too. */
