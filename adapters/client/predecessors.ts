@@ -1,4 +1,9 @@
-/** Finds the instances that a new registration replaces, by the UID in their check's notes. */
+/**
+ * Finds the instances that a new registration replaces, by the UID in their check's notes.
+ *
+ * Name, address and port alone cannot decide this. Workers that share a port would remove each
+ * other's instances, and a crashed instance on a random port would stay passing until its TTL ends.
+ */
 import { sameName } from "../../core/base/text/names.ts";
 import { type Definition, processTag } from "./definition.ts";
 import { type ConsulError, isRejection } from "./errors.ts";
