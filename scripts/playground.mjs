@@ -12,7 +12,7 @@ import { runScript } from "./setup/runtimes.mjs";
 await runScript("playground", async () => {
   const [given] = parseArgs({ allowPositionals: true }).positionals;
   const file = resolve(given ?? join(root, "docs/playground.html"));
-  await installPackages({ dev: true });
+  await installPackages();
   process.chdir(root);
   console.error("playground: building...");
   const { html } = await import("./build/playground.mjs");

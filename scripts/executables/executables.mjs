@@ -12,7 +12,7 @@ import { prepareProgram } from "../setup/program.mjs";
 import { runScript, scriptCommand } from "../setup/runtimes.mjs";
 import { buildWithBun } from "./bun.mjs";
 import { buildWithDeno } from "./deno.mjs";
-import { buildWithNode } from "./node.mjs";
+import { buildWithNode } from "./node.ts";
 
 const usage = `usage: scripts/executable [bun|node|deno|all] [--target TARGET ...]
 
@@ -74,8 +74,7 @@ await runScript("executable", async () => {
   const args = parseArgs({ options, allowPositionals: true });
   if (args.values.help) return console.log(usage);
   const pairs = wanted(args);
-  // Node needs postject, which is among the tools for development.
-  await installPackages({ dev: pairs.some(([runtime]) => runtime === "node") });
+  await installPackages();
   for (const [runtime, target] of pairs) {
     if (runtime !== thisRuntime) {
       buildOnOtherRuntime(runtime, target);

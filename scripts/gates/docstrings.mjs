@@ -1,6 +1,7 @@
 // The docstrings of the public API: each member has one, and each example compiles.
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { reportFindings, sources } from "./sources.mjs";
 
 /** Inside the clone, so that "proconsul/..." resolves to the sources through package.json. */
 const examplesFolder = ".build/docstring-examples";
@@ -14,7 +15,7 @@ const examplePattern = /^@example\n(.*?)(?=^@|\/$(?!\n))/gms;
 const declaredClient = 'declare global { const consul: import("proconsul/client").Client; }';
 
 /** Writes each example to a module that is named after its place. Returns their folder. */
-export function writeExamples(files) {
+function writeExamples(files) {
   const examples = files.flatMap(examplesIn);
   if (examples.length === 0) throw new Error("found no @example, so the search is broken");
 
@@ -47,7 +48,7 @@ function examplesIn({ file, text }) {
 const lineAt = (text, offset) => text.slice(0, offset).split("\n").length;
 
 /** Names the exports of all entries, and their public members, that have no docstring. */
-export async function undocumentedMembers() {
+async function undocumentedMembers() {
   const { commentOf, isPublic, readEntries } = await import("../docs/declarations.mjs");
   const exported = new Set(readEntries().flatMap(({ groups }) => groups.flatMap(({ exports }) => exports)));
 
@@ -63,3 +64,6 @@ export async function undocumentedMembers() {
   }
   return findings;
 }
+
+writeExamples(sources(["core", "adapters", "plugins"], /\.tsx?$/));
+reportFindings(await undocumentedMembers());

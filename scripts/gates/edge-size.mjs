@@ -1,6 +1,7 @@
 // The Durable Object stays small, and leaves out the gossip that it cannot use.
 import { build } from "esbuild";
 import { common } from "../build/options.mjs";
+import { reportFindings } from "./sources.mjs";
 
 /** The limit catches an accidental import. */
 const bytesMax = 1_600_000;
@@ -11,10 +12,8 @@ const edge = "adapters/runtimes/edge/edge.ts";
 /** The agent for browsers has all plugins, and Serf has SWIM. Together they break both limits. */
 const planted = ["adapters/runtimes/web/embed.ts", "core/protocols/serf/serf.ts"];
 
-export async function oversizedEdge() {
-  if ((await findingsIn(planted)).length !== 2) return [`not found: the excess of a bundle with ${planted}`];
-  return findingsIn([edge]);
-}
+const isSearchBroken = (await findingsIn(planted)).length !== 2;
+reportFindings(isSearchBroken ? [`not found: the excess of a bundle with ${planted}`] : await findingsIn([edge]));
 
 /** Bundles the files with the options that build.mjs has for the web, but into one file. */
 async function findingsIn(files) {

@@ -9,7 +9,7 @@ export function sourcePaths(folders, name = /./) {
   return folders.flatMap((folder) =>
     readdirSync(resolve(folder), { withFileTypes: true, recursive: true })
       .filter((entry) => entry.isFile() && name.test(entry.name))
-      .map((entry) => portablePath(relative(".", join(entry.parentPath ?? entry.path, entry.name))))
+      .map((entry) => portablePath(relative(".", join(entry.parentPath, entry.name))))
       .filter((file) => !file.split("/").includes("node_modules")),
   );
 }
@@ -21,3 +21,9 @@ export const sources = (folders, name) => sourcePaths(folders, name).map(read);
 export const rootDocuments = () => readdirSync(".").filter((name) => name.endsWith(".md") && name !== noticesFile);
 
 export const read = (file) => ({ file, text: readFileSync(file, "utf8") });
+
+/** Prints what a check has found. Any finding makes the script fail. */
+export function reportFindings(findings) {
+  for (const finding of findings) console.error(finding);
+  if (findings.length > 0) process.exitCode = 1;
+}

@@ -116,7 +116,7 @@ async function main() {
   process.chdir(root);
   const sources = (areas[target]?.sources ?? [target]).flatMap(sourcesBelow);
   const reportPath = join(folder, `${target.replaceAll("/", "-")}-${seed}`);
-  await installPackages({ dev: true });
+  await installPackages();
   const { resolve } = createRequire(join(await installTool("stryker"), "package.json"));
   const load = (name) => import(pathToFileURL(resolve(`@stryker-mutator/${name}`)));
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { root } from "../setup/process.mjs";
 
 /** The export condition that names an entry point's source. tsconfig.json selects it. */
-export const sourceCondition = "proconsul-source";
+const sourceCondition = "proconsul-source";
 
 /** The build writes these two files of the package at the root of the clone. */
 export const noticesFile = "LICENSES-OF-LIBRARIES.md";

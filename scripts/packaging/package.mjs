@@ -2,7 +2,6 @@
 // the SBOM. package.json lists all files of the package.
 import { writeFileSync } from "node:fs";
 import { withLock } from "../setup/lock.mjs";
-import { installPackages } from "../setup/packages.mjs";
 import { root, thisRuntime, treeOf } from "../setup/process.mjs";
 import { prepareProgram } from "../setup/program.mjs";
 import { isStale, stampLines, writeStamp } from "../setup/stamp.cjs";
@@ -13,7 +12,6 @@ const stampFile = "types/.built";
 
 /** Changes no file if the build is current, because other processes may be using it. */
 export async function preparePackage() {
-  await installPackages({ packaging: true });
   await prepareProgram(thisRuntime);
 
   process.chdir(root);

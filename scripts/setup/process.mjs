@@ -1,5 +1,5 @@
 // The ways in which all scripts name files and run programs.
-import { spawn, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { accessSync, constants, readdirSync, statSync } from "node:fs";
 import { delimiter, resolve, sep } from "node:path";
 
@@ -21,19 +21,8 @@ export function run(command, args, options = {}) {
   const settings = { encoding: "utf8", maxBuffer: 1 << 26, ...options };
   const { status, error, stdout, stderr } = spawnSync(...spawnArguments(command, args, settings));
   if (status === 0) return stdout;
-  throw failure(command, args, error?.message ?? stdout + stderr);
-}
-
-/** Like `run`, but lets timers run meanwhile, and resolves with nothing. */
-export function runAsync(command, args, options = {}) {
-  const child = spawn(...spawnArguments(command, args, { stdio: ["ignore", "pipe", "pipe"], ...options }));
-  const output = [];
-  for (const stream of [child.stdout, child.stderr]) stream.on("data", (data) => output.push(data));
-
-  return new Promise((resolve, reject) => {
-    child.on("error", (error) => reject(failure(command, args, error.message)));
-    child.on("close", (status) => (status === 0 ? resolve() : reject(failure(command, args, output.join("")))));
-  });
+  const output = error?.message ?? [stdout, stderr].join("");
+  throw new Error(`${command} ${args.join(" ")} failed:\n${output}`);
 }
 
 function spawnArguments(command, args, options) {
@@ -42,8 +31,6 @@ function spawnArguments(command, args, options) {
   // Windows runs a batch file, such as npm.cmd, only through its shell.
   return [[path, ...args].map((word) => `"${word}"`).join(" "), [], { ...options, shell: true }];
 }
-
-const failure = (command, args, output) => new Error(`${command} ${args.join(" ")} failed:\n${output}`);
 
 /** The path of a program, as a shell finds it, or undefined. `extensions` are those of Windows. */
 export function findProgram(name, extensions = [".exe", ".cmd"]) {

@@ -9,7 +9,7 @@ import { isStale } from "./stamp.cjs";
 /** Makes scripts/consul ready to run on a runtime. */
 export async function prepareProgram(runtime) {
   await runtimePath(runtime);
-  await installPackages({ dev: false });
+  await installPackages();
   await withLock("build", () => {
     if (!isStale("dist/.built")) return;
     console.error("consul: building...");

@@ -57,7 +57,7 @@ export async function commandOf(job, bundle) {
     ...job.env,
   };
   if (job.gate !== undefined)
-    return { command: scriptCommand(join(root, "scripts/gates/main.mjs"), job.gate), env, timeoutSeconds };
+    return { command: scriptCommand(join(root, "scripts/gates/main.ts"), job.gate), env, timeoutSeconds };
   // This is meant for the build and the gates, and not for real Consul.
   delete env.GOGC;
   // Node parses this file at its start, which takes longer than many a test.

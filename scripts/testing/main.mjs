@@ -203,7 +203,7 @@ await runScript("test", async () => {
   const jobs = options.failed ? failedJobs(filesEndingWith(".test.ts")) : choose();
   if (options.list) return console.log(jobs.map(({ title }) => title).join("\n"));
 
-  await installPackages({ dev: true });
+  await installPackages();
   // esbuild and the type checker are Go programs that keep most of what they allocate.
   process.env.GOGC ??= "400";
   process.on("exit", () => {

@@ -11,7 +11,7 @@ const gossip = process.argv.includes("--gossip");
 const largeHeap = "--max-old-space-size=6000";
 
 await runScript("simulate", async () => {
-  await installPackages({ dev: false });
+  await installPackages();
   if (!gossip || process.env.DENO_V8_FLAGS === largeHeap) return;
   Object.assign(process.env, { NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} ${largeHeap}`, DENO_V8_FLAGS: largeHeap });
   await restartScript(thisRuntime);

@@ -1,6 +1,6 @@
 // Decides which tests each tier runs, and on which runtimes. docs/internals/testing.md explains the
 // tiers.
-import { gates } from "../gates/gates.mjs";
+import { gates } from "../gates/gates.ts";
 import { runtimeNames } from "../setup/runtimes.mjs";
 
 const tiers = ["default", "all", "long"];

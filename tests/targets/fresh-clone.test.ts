@@ -1,5 +1,5 @@
 /** The README's commands in a fresh clone, on a machine that has one runtime and nothing else. */
-import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freshClone, freshCloneWithPackages, shellWith } from "../support/fresh-clone.ts";
 import { assert, describe, it } from "../support/harness.ts";
@@ -7,19 +7,22 @@ import { Page } from "../support/listings.ts";
 import { RunningAgent, root, run, temporaryFolder } from "../support/program.ts";
 import { filesOf, releasedPackage } from "./package-managers/machine.ts";
 
+function cloneWithOwnPackages(): string {
+  const clone = freshClone();
+  cpSync(join(root, "node_modules"), join(clone, "node_modules"), { recursive: true, verbatimSymlinks: true });
+  return clone;
+}
+
 describe("a fresh clone", () => {
-  for (const [typed, programs] of [
+  for (const [typed, manager, programs] of [
     // npm itself needs a shell.
-    ["npm start --", ["node", "npm", "sh"]],
-    ["bun start", ["bun"]],
-    ["deno task start", ["deno"]],
+    ["npm start --", "npm", ["node", "npm", "sh"]],
+    ["bun start", "bun", ["bun"]],
+    ["deno task start", "deno", ["deno"]],
   ] as const)
-    it(`\`${typed}\` in a fresh clone starts an agent with the web UI and removes no package`, async () => {
+    it(`\`${typed}\` in a fresh clone installs the packages, and starts an agent with the web UI`, async () => {
       const cwd = freshClone();
       const env = shellWith(...programs);
-      const unsaved = join(cwd, "node_modules/unsaved");
-      mkdirSync(unsaved, { recursive: true });
-      writeFileSync(join(unsaved, "package.json"), '{"name": "unsaved", "version": "1.0.0"}');
       // RunningAgent types "agent" first, and then the flags for free ports.
       const command = join(temporaryFolder(), "start");
       writeFileSync(command, `#!/bin/sh\nshift\nexec ${typed} "$@"\n`, { mode: 0o755 });
@@ -32,10 +35,8 @@ describe("a fresh clone", () => {
       assert.ok(suggested.startsWith(`${/"command":"(.*?)"/.exec(page)?.[1]} members`), "the web UI suggests the same command");
       assert.match((await run("/bin/sh", ["-c", suggested], { cwd, env })).stdout, / alive +server /);
       assert.doesNotMatch(agent.output, /Request finished/);
-      assert.match(agent.output, /consul: unpacked \d+ of \d+ packages/);
+      assert.match(agent.output, new RegExp(`consul: installing the packages with ${manager}`));
       assert.match((await consul("members")).stdout, / alive +server /);
-      assert.deepEqual(readdirSync(unsaved), ["package.json"]);
-      assert.ok(!existsSync(join(cwd, "node_modules/@typescript")), "it installs no compiler");
       assert.ok(!existsSync(join(cwd, `.toolchain/${programs[0]}/node_modules`)), "it uses the user's runtime");
       await consul("leave");
       assert.equal((await agent.ended()).code, 0);
@@ -100,15 +101,28 @@ describe("a fresh clone", () => {
     assert.deepEqual([await builds(), await builds()], [true, false], "a file of the build");
   });
 
-  it("scripts/consul installs an indirect dependency that an interrupted installation has left out", async () => {
-    const cwd = freshClone();
-    const missing = join(root, "node_modules/asn1js");
-    cpSync(join(root, "node_modules"), join(cwd, "node_modules"), { recursive: true, filter: (path) => path !== missing });
+  it("two commands at once share one installation, which corrects the version of an indirect dependency", async () => {
+    const cwd = cloneWithOwnPackages();
+    const manifest = join(cwd, "node_modules/asn1js/package.json");
+    const locked = readFileSync(manifest, "utf8");
+    writeFileSync(manifest, JSON.stringify({ ...JSON.parse(locked), version: "0.0.1" }));
     // Many users have these settings, with which npm would leave out a bundled library.
-    const env = { npm_config_legacy_peer_deps: "true", npm_config_omit: "peer" };
+    const env = { npm_config_legacy_peer_deps: "true", npm_config_omit: "peer", NODE_ENV: "production", CONSUL_AS_BUILT: "" };
 
-    const { stdout, stderr } = await run("scripts/consul", ["version"], { cwd, env });
-    assert.match(stdout, /^Proconsul v/m, stderr);
+    const results = await Promise.all([1, 2].map(() => run("scripts/consul", ["version"], { cwd, env })));
+    for (const { stdout, stderr } of results) assert.match(stdout, /^Proconsul v/m, stderr);
+    assert.equal(results.filter(({ stderr }) => stderr.includes("consul: installing")).length, 1);
+    assert.equal(readFileSync(manifest, "utf8"), locked);
+  });
+
+  it("scripts/check keeps the packages that the user has installed, if they have the locked versions", async () => {
+    const cwd = cloneWithOwnPackages();
+    const unsaved = join(cwd, "node_modules/unsaved");
+    mkdirSync(unsaved);
+
+    const { stdout, stderr } = await run("scripts/check", ["style"], { cwd });
+    assert.match(stdout, /^check:style/, stderr);
+    assert.ok(existsSync(unsaved));
   });
 
   it("scripts/consul reports what to install when no runtime is in PATH", async () => {

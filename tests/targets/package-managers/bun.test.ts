@@ -51,7 +51,7 @@ it("`bun install` builds a clone, the launcher accepts its isolated packages, an
   assert.doesNotMatch(installation.stderr, /consul: installing/);
   assertReleasedContent(clone, ["types"]);
 
-  const { stderr } = await machine.type("bun scripts/prepare --dev && bun scripts/consul.cjs version", clone);
+  const { stderr } = await machine.type("bun scripts/prepare && bun scripts/consul.cjs version", clone);
   assert.equal(stderr, "");
   await machine.assertUsable(await machine.newProject(documented("bun add PATH", clone)));
 });

@@ -37,7 +37,7 @@ it("`pnpm install` builds a clone without npm, the launcher accepts its packages
   await withoutNpm.type("pnpm install", clone);
   assertReleasedContent(clone, ["types"]);
 
-  const { stderr } = await withoutNpm.type("node scripts/prepare --dev && node scripts/consul.cjs version", clone);
+  const { stderr } = await withoutNpm.type("node scripts/prepare && node scripts/consul.cjs version", clone);
   assert.equal(stderr, "");
   await withoutNpm.assertUsable(await withoutNpm.newProject(documented("pnpm add PATH", clone)));
 });
