@@ -19,7 +19,7 @@ export class LockDelays {
   readonly #keys = new Set<string>();
   /** The keys of each delay, by the index at which it began and by its duration. */
   readonly #delays = new Map<LogIndex, Map<Millis, string[]>>();
-  /** Only the keys whose delay began in a log of an early format (core/state/catalog/migrations/replay.ts). */
+  /** Only the keys whose delay began in a log of an early format (../migrations/replay.ts). */
   readonly #expiries = new Map<string, LockDelay & { readonly expires: LeaderTime }>();
 
   constructor(journal: Journal) {
