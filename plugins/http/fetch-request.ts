@@ -107,10 +107,17 @@ export function toResponse(method: string, reply: HttpReply): Response {
  */
 const ofTransport = new Set(["connection", "content-encoding", "content-length", "keep-alive", "transfer-encoding"]);
 
+/** Returns names and values in turn. */
+export function endToEndHeaders(response: Response): string[] {
+  const headers: string[] = [];
+  for (const [name, value] of response.headers) if (!ofTransport.has(name)) headers.push(name, value);
+  return headers;
+}
+
 /** If the route streams, the body is passed on piece by piece. Otherwise it is read completely. */
 export async function fromResponse(response: Response, streams: boolean): Promise<HttpReply> {
   const { status, body } = response;
-  const headers = [...response.headers].filter(([name]) => !ofTransport.has(name)).flat();
+  const headers = endToEndHeaders(response);
   if (streams && body !== null) return { status, headers, body: emptyBytes, stream: body };
   return { status, headers, body: new Uint8Array(await response.arrayBuffer()) };
 }

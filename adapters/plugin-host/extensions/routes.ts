@@ -1,18 +1,21 @@
 /** `addRoute`: serves a part of the HTTP API with a function or a Hono app. */
 
-import { listOf, nonEmpty, oneOf, parseFields, type Rules, rule, string, typeOf } from "../../../core/base/argument-rules.ts";
+import { listOf, nonEmpty, oneOf, parseFields, type Rules, rule, string } from "../../../core/base/argument-rules.ts";
+import { emptyBytes } from "../../../core/base/bytes.ts";
 import { AgentError } from "../../../core/base/errors/errors.ts";
 import { pluginHeader } from "../../../core/formats/http-api/foreign-response.ts";
 import { unmapIpv4 } from "../../../core/scheduling/limits/client-network.ts";
 import { abortWith } from "../../../core/scheduling/time/cancel-source.ts";
 import { aclResources, isNamedResource } from "../../../core/state/acl/authorizer.ts";
+import { endToEndHeaders } from "../../../plugins/http/fetch-request.ts";
 import { bodyBytesMax, toWebRequest } from "../../../plugins/http/hono.ts";
 import { errorReply, HttpError } from "../../../plugins/http/reply.ts";
 import { anyCancel } from "../../../plugins/http/request.ts";
-import { type HttpRequest, httpRoutes, routeTableExtensionPoint } from "../../../plugins/http/route.ts";
+import { type HttpReply, type HttpRequest, httpRoutes, routeTableExtensionPoint } from "../../../plugins/http/route.ts";
 import { cleanPath } from "../../../plugins/http/target.ts";
 import type { Client } from "../../client/fetch/types.ts";
 import { createCallerClient } from "../support/caller.ts";
+import { takeBody } from "../support/response-body.ts";
 import {
   hasResponse,
   isResponse,
@@ -103,6 +106,9 @@ const routeRules: Rules<PluginRoute> = {
   handler: rule("a function or a Hono app", (given) => typeof given === "function" || typeof given?.fetch === "function"),
 };
 
+/** Without a reason, each request would create an exception with a stack trace. */
+const endedReason = new DOMException("This operation was aborted", "AbortError");
+
 /** Segments that need no escaping in a URL, and that mean nothing special to a router. */
 const plainPath = /^(?:\/[\w.~-]+)+\/?$/;
 
@@ -149,7 +155,7 @@ function requireUnusedPath({ internals }: PluginScope, path: string): void {
   throw new Error(`addRoute: the route ${taken.path} already serves ${path}. Choose another path, or use addMiddleware`);
 }
 
-async function serve(scope: PluginScope, { path, handler }: PluginRoute, arrived: HttpRequest): Promise<Response> {
+async function serve(scope: PluginScope, { path, handler }: PluginRoute, arrived: HttpRequest): Promise<Response | HttpReply> {
   const pathBelow = `/${arrived.rest}`;
   // A URL would resolve these segments, and the handler would act on another name than was sent.
   if (cleanPath(pathBelow) !== pathBelow) throw new HttpError(400, 'Bad request: the path has "//", "." or ".."');
@@ -160,7 +166,7 @@ async function serve(scope: PluginScope, { path, handler }: PluginRoute, arrived
   const request = toWebRequest(arrived, isApp ? pathBelow : arrived.path, () => readBody(arrived), ended.signal);
   const json = () => readJson(request).catch((error: unknown) => Promise.reject(scope.status.claim(error)));
   Object.defineProperty(request, "json", { value: json });
-  const end = abortWith(anyCancel(arrived.cancel, scope.stopping), ended);
+  const end = abortWith(anyCancel(arrived.cancel, scope.stopping), { abort: () => ended.abort(endedReason) });
   const context = createRouteContext(scope, arrived, ended.signal);
   const reason = `failed in the route ${path}`;
   try {
@@ -170,17 +176,17 @@ async function serve(scope: PluginScope, { path, handler }: PluginRoute, arrived
     // Hono catches the errors of its handlers, so the status is their only trace.
     if (isApp && response.status === 500) scope.status.reportError(reason, "its app responded with the status 500");
 
-    const headers = new Headers(response.headers);
-    headers.set(pluginHeader, "true");
-    const init = { status: response.status, statusText: response.statusText, headers };
-
-    if (response.body === null || request.method === "HEAD") {
+    const { status, body } = response;
+    const headers = [...endToEndHeaders(response), pluginHeader, "true"];
+    if (body === null || request.method === "HEAD") {
       end();
-      response.body?.cancel().catch(() => {}); // nobody reads this body
-      return new Response(null, init);
+      body?.cancel().catch(() => {}); // nobody reads this body
+      return { status, headers, body: emptyBytes };
     }
+
+    const { clock } = scope.internals.runtime;
     const onError = (error: unknown) => hasResponse(error) || scope.status.reportError(reason, error);
-    return new Response(guardBody(response.body, request, end, onError), init);
+    return { status, headers, ...(await takeBody(body, { clock, cancel: ended.signal, onEnd: end, onError })) };
   } catch (error) {
     const wasCancelled = ended.signal.aborted;
     end();
@@ -216,35 +222,4 @@ function createRouteContext(scope: PluginScope, request: HttpRequest, ended: Abo
     subpath: request.rest,
     remoteAddress: unmapIpv4(request.from.host),
   };
-}
-
-/** Passes a body on until the request is aborted, and calls `end` however the body ends. */
-function guardBody(
-  body: ReadableStream<Uint8Array>,
-  request: Request,
-  end: () => void,
-  onError: (error: unknown) => void,
-): ReadableStream<Uint8Array> {
-  const reader = body.getReader();
-  abortWith(request.signal, { abort: () => void reader.cancel().catch(() => {}) });
-
-  const source: UnderlyingDefaultSource<Uint8Array> = {
-    async pull(controller) {
-      try {
-        const { done, value } = await reader.read();
-        if (done) {
-          end();
-          controller.close();
-        } else if (typeOf(value) === "Uint8Array") controller.enqueue(value);
-        else throw new TypeError("the chunks of a response's body must be Uint8Arrays. Use a TextEncoder");
-      } catch (error) {
-        if (!request.signal.aborted) onError(error);
-        end();
-        controller.error(new AgentError("connection-closed", { message: "The body of a plugin's response has failed" }));
-      }
-    },
-    cancel: end,
-  };
-  // Reading ahead finds the end of a short body, even if a caller of `agent.fetch` never reads it.
-  return new ReadableStream(source, { highWaterMark: 2 });
 }

@@ -27,6 +27,20 @@ describe("a plugin's route", () => {
     assert.equal((await agent.fetch("/v1/own/a")).status, 405);
   });
 
+  it("a route's finished body is sent with its length, and the head of an unfinished body is sent without waiting", async () => {
+    const { readable, writable } = new TransformStream();
+    const handler: PluginRoute["handler"] = (_, { subpath }) => new Response(subpath === "finished" ? "whole" : readable);
+    await using agent = await agentServing({ handler });
+
+    const finished = await agent.fetch("/v1/own/finished");
+    assert.deepEqual([finished.headers.get("Content-Length"), await finished.text()], ["5", "whole"]);
+
+    const unfinished = await agent.fetch("/v1/own/unfinished");
+    assert.equal(unfinished.headers.get("Content-Length"), null);
+    void new Blob(["later"]).stream().pipeTo(writable);
+    assert.equal(await unfinished.text(), "later");
+  });
+
   it("a route needs agent:read or agent:write by default, and otherwise its own permission", async () => {
     await using agent = await agentWith(
       ({ addRoute }) => {
