@@ -1,5 +1,6 @@
 /** An entry of the KV store, and its form in the HTTP API. */
 import { type Rule, rule } from "../../core/base/argument-rules.ts";
+import { text as decodeText } from "../../core/base/bytes.ts";
 
 /** Text, bytes and Blobs are stored as they are, and plain data as JSON. The rest is rejected. */
 export type Value = string | Uint8Array | number | boolean | object | null;
@@ -49,7 +50,7 @@ export const flagsRule: Rule<number | bigint> = rule("an integer from 0 to 2^64 
 
 export function entryOf(row: RawKvPair): Entry {
   const bytes = () => Uint8Array.fromBase64(row.Value ?? "");
-  const text = new TextDecoder().decode(bytes());
+  const text = decodeText(bytes());
 
   const entry = {
     key: row.Key,

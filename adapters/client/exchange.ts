@@ -2,10 +2,12 @@
 
 import { string } from "../../core/base/argument-rules.ts";
 import { bodyStartBytes, foreignResponseAdvice, isForeignResponse } from "../../core/formats/http-api/foreign-response.ts";
+import { CancelSource } from "../../core/scheduling/time/cancel-source.ts";
 import { parseArgument } from "./arguments.ts";
+import type { AgentResponse, Channel } from "./channel.ts";
 import { ConsulError, describeError, requestError } from "./errors.ts";
 import { type BasicClientOptions, encodeBody, type RequestOptions } from "./options.ts";
-import { abortAfter, abortable, linkedAbortController } from "./waiting.ts";
+import { abortable, delayMax, whenAborted } from "./waiting.ts";
 
 /** An error quotes this many characters of an answer. */
 const quoteMax = 200;
@@ -40,15 +42,14 @@ export interface ApiResponse<Body> {
   readonly token: string;
 }
 
-/** The part of a `Response` that the client reads. */
-export interface AgentResponse extends Pick<Response, "status" | "ok" | "type" | "text" | "arrayBuffer"> {
-  readonly headers: Pick<Headers, "get" | "has">;
+interface Received {
+  readonly token: string;
+  readonly response: AgentResponse;
+  readonly content: string | Uint8Array;
 }
 
-export type AgentFetch = (url: string, init: RequestInit) => Promise<AgentResponse>;
-
 export async function exchange<Body>(
-  fetch: AgentFetch,
+  channel: Channel,
   url: URL,
   tokenOption: BasicClientOptions["token"],
   request: ApiRequest,
@@ -59,42 +60,38 @@ export async function exchange<Body>(
 
   const subject = `${method} ${url.origin}${url.pathname}`;
   appendQuery(url, request);
-  const init: RequestInit = {
-    method,
-    body: body === undefined ? null : encodeBody(body, "body"),
-    // A redirect would carry the token to another host.
-    redirect: "manual",
-    // The cache of a browser makes equal requests wait for each other.
-    cache: "no-store",
-  };
+  const encodedBody = body === undefined ? null : encodeBody(body, "body");
 
-  const limit = linkedAbortController(signal);
-  abortAfter(limit, timeout as number, () => new Error(`no answer in ${timeout} ms`));
+  const limit = new CancelSource();
+  const detach = signal && whenAborted(signal, () => limit.abort(signal.reason));
+  const timer = setTimeout(() => limit.abort(new Error(`no answer in ${timeout} ms`)), Math.min(timeout as number, delayMax));
 
-  let token: string;
-  let response: AgentResponse;
-  let content: string | Uint8Array;
+  async function send(): Promise<Received> {
+    const token = parseToken(typeof tokenOption === "function" ? await tokenOption() : tokenOption);
+    if (limit.aborted) throw limit.reason;
 
+    const response = await channel({ method, url, token, body: encodedBody, cancel: limit });
+    return { token, response, content: await readContent(response, request) };
+  }
+
+  let received: Received;
   try {
-    const givenToken =
-      typeof tokenOption === "function" ? await abortable(Promise.resolve(tokenOption()), limit.signal) : tokenOption;
-    token = parseToken(givenToken);
-    const headers = token ? { "X-Consul-Token": token } : {};
-
-    // The `fetch` of a binding or of an embedded agent may ignore its signal.
-    response = await abortable(fetch(url.href, { ...init, headers, signal: limit.signal }), limit.signal);
-    content = await abortable(readContent(response, request), limit.signal);
+    // A token's function, and the `fetch` of a binding, may ignore the cancellation.
+    received = await abortable(send(), limit);
   } catch (cause) {
     signal?.throwIfAborted();
     if (cause instanceof ConsulError) throw cause;
     // An agent holds a request while it has no leader.
-    const advice = limit.signal.aborted ? "Is the agent up, and does its cluster have a leader?" : "Does an agent run there?";
+    const advice = limit.aborted ? "Is the agent up, and does its cluster have a leader?" : "Does an agent run there?";
     throw requestError("unavailable", `${subject} failed (${describeError(cause)}). ${advice}`, { cause });
   } finally {
+    clearTimeout(timer);
+    detach?.();
     // Without a reason, the runtime would create an exception with a stack trace.
     limit.abort(null);
   }
 
+  const { token, response, content } = received;
   const { status, headers } = response;
   const start = typeof content === "string" ? content : String.fromCharCode(...content.subarray(0, bodyStartBytes));
   // CORS hides the headers by which an agent is recognized, unless the agent exposes them.
@@ -126,10 +123,11 @@ function appendQuery(url: URL, { datacenter, consistency, query = {} }: ApiReque
   if (consistency) parameters[consistency] = "";
 
   // Consul reads only the first `dc`, so an empty one in the path would hide the datacenter.
-  if (url.searchParams.get("dc") === "") url.searchParams.delete("dc");
+  if (url.search && url.searchParams.get("dc") === "") url.searchParams.delete("dc");
 
   for (const [name, values] of Object.entries({ ...parameters, ...others })) {
-    for (const value of [values ?? []].flat()) {
+    if (values === undefined || values === null) continue;
+    for (const value of Array.isArray(values) ? values : [values]) {
       if (value !== false) url.searchParams.append(name, `${value}`);
     }
   }

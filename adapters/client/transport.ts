@@ -1,6 +1,7 @@
 /** Chooses the agent for each request, and fails over to the next one. */
 import type { Parsed } from "../../core/base/argument-rules.ts";
 import { agentUrlsOf, environmentOf, refuseUnsupportedVariables } from "./addresses.ts";
+import { type Channel, createFetchChannel } from "./channel.ts";
 import { describeError, isTemporary, isUnknownToken, requestError } from "./errors.ts";
 import { type ApiRequest, type ApiResponse, exchange } from "./exchange.ts";
 import type { BasicClientOptions } from "./options.ts";
@@ -34,6 +35,8 @@ export const warnOnConsole = (error: unknown): void => console.warn(describeErro
 export type Interceptor = <Result>(send: () => Promise<Result>, signal: AbortSignal | undefined) => Promise<Result>;
 
 export type TransportOptions = Parsed<BasicClientOptions> & {
+  /** Replaces the global `fetch`. The option `fetch` takes precedence. */
+  readonly channel?: Channel;
   /** Only the clients inside an agent have an interceptor. */
   readonly intercept?: Interceptor;
   /** Only the clients with their own connections have it. See node-http/watch-queries.ts. */
@@ -45,10 +48,11 @@ export function createTransport(options: TransportOptions): Transport {
   const token = options.token ?? environmentOf(options).CONSUL_HTTP_TOKEN ?? "";
   const addresses = agentUrlsOf(options);
   refuseUnsupportedVariables(options, addresses[0]!.startsWith("https:"));
+  const channel = channelOf(options);
   let current = 0;
 
   const sendNow: SendTo = (address, path, request) => {
-    const sendOnce = () => exchange<never>(options.fetch ?? fetch, new URL(address + path), token, { timeout, ...request });
+    const sendOnce = () => exchange<never>(channel, new URL(address + path), token, { timeout, ...request });
     return options.intercept ? options.intercept(sendOnce, request.signal) : sendOnce();
   };
   const sendWithinLimits = options.limitWatchQueries?.(sendNow) ?? sendNow;
@@ -102,6 +106,12 @@ export function createTransport(options: TransportOptions): Transport {
   }
 
   return { addresses, timeout, report: onError, sendTo, failOver, send };
+}
+
+function channelOf(options: TransportOptions): Channel {
+  if (options.fetch) return createFetchChannel(options.fetch);
+  // Mocks and tracers replace the global `fetch`, also after the client has been created.
+  return options.channel ?? createFetchChannel((url, init) => fetch(url, init));
 }
 
 /** Returns a transport that changes each request before `transport` sends it. */

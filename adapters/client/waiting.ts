@@ -11,7 +11,7 @@ export const delayMax: number = 2 ** 31 - 1;
  * A controller that also aborts with any of `parents`. Its owner aborts it in the end, which
  * detaches it at once. With `AbortSignal.any`, only the garbage collector would.
  */
-export function linkedAbortController(...parents: readonly (AbortSignal | undefined)[]): AbortController {
+export function linkedAbortController(...parents: readonly (Cancel | undefined)[]): AbortController {
   const controller = new AbortController();
   for (const parent of parents) {
     if (!parent) continue;
@@ -30,7 +30,7 @@ export function whenAborted(signal: Cancel, act: () => void): () => void {
 }
 
 /** Settles as `promise` does, or rejects when `signal` aborts. */
-export function abortable<Result>(promise: Promise<Result>, signal: AbortSignal): Promise<Result> {
+export function abortable<Result>(promise: Promise<Result>, signal: Cancel): Promise<Result> {
   return new Promise((resolve, reject) => {
     const detach = whenAborted(signal, () => reject(signal.reason));
     promise.then(resolve, reject).finally(detach);

@@ -16,8 +16,7 @@ import { parseOptions } from "../client/arguments.ts";
 import { clientRules } from "../client/fetch/client.ts";
 import type { Client } from "../client/fetch/types.ts";
 import { createSocketClient } from "../client/mesh/client.ts";
-import { createAgentFetch } from "../client/node-http/agent-fetch.ts";
-import type { BasicClientOptions } from "../client/options.ts";
+import { createAgentChannel } from "../client/node-http/agent-channel.ts";
 import { type CommandContext, type CommandFlag, type PluginCommand, parseCommand } from "../plugin-host/extensions/commands.ts";
 import type { Plugin } from "../plugin-host/plugin.ts";
 import { describeThrown } from "../plugin-host/support/status.ts";
@@ -166,15 +165,15 @@ async function connect({ context, given, flags }: Call<Flags>): Promise<Client> 
     throw new CommandError("Commands of plugins do not support the namespaces of Consul Enterprise. Unset CONSUL_NAMESPACE.");
 
   const origin = socketPath === undefined ? `${scheme}://${address}` : `${scheme}://unix-socket.localhost`;
-  const fetch = createAgentFetch({
+  const channel = createAgentChannel({
     proxies: proxyFromEnvironment(context.host.env),
     socketPaths: new Map(socketPath === undefined ? [] : [[origin, socketPath]]),
     headers: authorization === undefined ? {} : { authorization },
     tlsKey: "command",
     readTls: async () => tls,
-  }) as NonNullable<BasicClientOptions["fetch"]>;
+  });
 
   const consistency = "stale" in query ? "stale" : undefined;
-  const options = { address: origin + pathPrefix, token, fetch, datacenter, consistency, shutdownDelay: 0 } as const;
-  return createSocketClient(parseOptions(clientRules, options), {}).client;
+  const options = { address: origin + pathPrefix, token, datacenter, consistency, shutdownDelay: 0 } as const;
+  return createSocketClient({ ...parseOptions(clientRules, options), channel }, {}).client;
 }

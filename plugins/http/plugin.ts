@@ -27,12 +27,13 @@ import { CancelSource } from "../../core/scheduling/time/cancel-source.ts";
 import { listenOnIpv6Loopback } from "../shared/ipv6-loopback.ts";
 import { verifyConnection } from "./access.ts";
 import { HttpApp } from "./app.ts";
+import { toDirectRequest } from "./client-call.ts";
 import { type ApiContext, apiContext } from "./context.ts";
 import { httpMiddleware, withMiddleware } from "./hono.ts";
 import { InProcessLimit } from "./in-process-limit.ts";
 import { redactUrlTokens } from "./log.ts";
 import { checkRequestOrigin } from "./origin.ts";
-import { httpRoutes, inProcessAddress, inProcessHttpApiPoint, type Route, routeTableExtensionPoint } from "./route.ts";
+import { httpRoutes, inProcessHttpApiPoint, type Route, routeTableExtensionPoint } from "./route.ts";
 import { apiRoutes } from "./routes/all.ts";
 import { missingPluginRoutes } from "./routes/unsupported.ts";
 
@@ -48,20 +49,25 @@ export const httpPlugin: InternalPlugin = {
   setup: (context) => new HttpService(context),
 };
 
+interface RunningApi {
+  readonly app: HttpApp;
+  /** `app.handle` inside the limit and the middleware of the typed clients. */
+  readonly handleCall: HttpApp["handle"];
+}
+
 class HttpService implements Lifecycle {
   readonly #context: InternalContext<undefined>;
   readonly #listeners: HttpListener[] = [];
   readonly #closing = new CancelSource();
   readonly #inProcessLimit: InProcessLimit;
-  #app: HttpApp | undefined;
-  #handleInProcess: HttpApp["handle"] | undefined;
+  #api: RunningApi | undefined;
 
   constructor(context: InternalContext<undefined>) {
     this.#context = context;
     this.#inProcessLimit = new InProcessLimit(new RefusalLog(context.runtime.clock, context.logger, context.agent.warnings));
     context.extend(inProcessHttpApiPoint, {
       send: (request) => this.#send(request),
-      fetch: async (request, from = inProcessAddress) => this.#runningApp().fetch(request, from, this.#handleInProcess),
+      call: async (call) => this.#running().handleCall(toDirectRequest(call, this.#closing)),
     });
     context.extend(routeTableExtensionPoint, () => [...apiRoutes(apiContext(context)), ...context.extensions(httpRoutes)]);
   }
@@ -70,11 +76,10 @@ class HttpService implements Lifecycle {
     const { agent, announce, logger } = this.#context;
     const api = { ...apiContext(this.#context), closing: this.#closing, repairs: this.#context.extensions(repairApi)[0] };
     const app = createApp(api, this.#context.extensions(httpRoutes));
-    this.#app = app;
     const middleware = this.#context.extensions(httpMiddleware);
     const handle = withMiddleware(api, app, middleware);
     const inProcessMiddleware = middleware.filter(({ appliesInProcess }) => appliesInProcess);
-    this.#handleInProcess = this.#inProcessLimit.apply(withMiddleware(api, app, inProcessMiddleware));
+    this.#api = { app, handleCall: this.#inProcessLimit.apply(withMiddleware(api, app, inProcessMiddleware)) };
     const serve = async (scheme: "http" | "https", addresses: readonly ListenAddress[]): Promise<void> => {
       const bound: ListenAddress[] = [];
       for (const at of addresses) bound.push(await this.#listen(scheme, at, app, handle));
@@ -90,13 +95,13 @@ class HttpService implements Lifecycle {
     await Promise.all(this.#listeners.splice(0).map((listener) => listener.close(deadline)));
   }
 
-  #runningApp(): HttpApp {
-    if (this.#app === undefined) throw new AgentError("closed", { message: "The agent's HTTP API is not running" });
-    return this.#app;
+  #running(): RunningApi {
+    if (this.#api === undefined) throw new AgentError("closed", { message: "The agent's HTTP API is not running" });
+    return this.#api;
   }
 
   async #send(request: DirectRequest): Promise<DirectResponse> {
-    const response = await this.#runningApp().handle(request);
+    const response = await this.#running().app.handle(request);
     if (response.stream === undefined) return request.method === "HEAD" ? { ...response, body: emptyBytes } : response;
     if (response.isFinite) return { status: response.status, headers: response.headers, body: await bodyOf(response.stream) };
     await response.stream.cancel();

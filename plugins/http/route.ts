@@ -143,11 +143,23 @@ export interface InProcessHttpApi {
    * streams its reply.
    */
   send(request: DirectRequest): Promise<DirectResponse>;
+  /** Like `send`, for the typed client. It also runs middleware, and its reply may stream. */
+  call(request: ClientCall): Promise<HttpReply>;
+}
+
+/** A request of a typed client inside the process. */
+export interface ClientCall {
+  readonly method: string;
+  readonly url: Pick<URL, "origin" | "pathname" | "search">;
+  /** If it is empty, the agent's default token applies. */
+  readonly token: string;
+  readonly body: Bytes;
+  readonly cancel: Cancel;
   /**
-   * Like `send`, for a web request, and with streaming. `from` is the HTTP client on whose behalf
-   * the request is made. Without it, `allow_write_http_from` does not apply.
+   * The HTTP client on whose behalf the request is made. `allow_write_http_from` does not apply to
+   * {@link inProcessAddress}.
    */
-  fetch(request: Request, from?: Address): Promise<Response>;
+  readonly from: Address;
 }
 
 /** The origin of the agent's own requests. It is compared by identity, so nobody can forge it. */

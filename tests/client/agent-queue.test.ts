@@ -2,7 +2,6 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import type { BasicClientOptions } from "../../adapters/client/basic.ts";
 import { withEnvironment } from "../../adapters/client/mesh/environment.ts";
 import { assert, it } from "../support/harness.ts";
 import { waitLimit } from "../support/wait-limit.ts";
@@ -11,9 +10,11 @@ it("the client sends renewals, heartbeats and the requests of a shutdown while i
   const server = createServer(({ method }, response) => method === "PUT" && response.end("true"));
   await once(server.listen(0, "127.0.0.1"), "listening");
   const api = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`;
-  const fetchFromAgent = withEnvironment<BasicClientOptions>({}).fetch!;
+  const { channel } = withEnvironment({});
+  const send = (method: string, path: string, cancel: AbortSignal) =>
+    channel({ method, url: new URL(`${api}/${path}`), token: "", body: null, cancel });
   const stop = new AbortController();
-  const burst = Promise.allSettled(Array.from({ length: 40 }, () => fetchFromAgent(`${api}/kv/a`, { signal: stop.signal })));
+  const burst = Promise.allSettled(Array.from({ length: 40 }, () => send("GET", "kv/a", stop.signal)));
   try {
     for (const path of [
       "session/renew/1",
@@ -22,7 +23,7 @@ it("the client sends renewals, heartbeats and the requests of a shutdown while i
       "txn",
       "session/destroy/1",
     ]) {
-      const response = await fetchFromAgent(`${api}/${path}`, { method: "PUT", signal: AbortSignal.timeout(waitLimit) });
+      const response = await send("PUT", path, AbortSignal.timeout(waitLimit));
       assert.equal(await response.text(), "true");
     }
   } finally {

@@ -5,8 +5,9 @@ import { authorizationOf, readTlsSettings, readToken, type SettingSource } from 
 import { proxyFromEnvironment } from "../../../core/formats/go/http-proxy.ts";
 import { grantedEnvironment } from "../../ports/node-api/system/permissions.ts";
 import { agentUrlsOf, certificateVariables } from "../addresses.ts";
+import type { Channel } from "../channel.ts";
 import { ConsulError } from "../errors.ts";
-import { createAgentFetch } from "../node-http/agent-fetch.ts";
+import { createAgentChannel } from "../node-http/agent-channel.ts";
 import { tls } from "../node-http/dial.ts";
 import type { BasicClientOptions } from "../options.ts";
 import { warnOnConsole } from "../transport.ts";
@@ -26,8 +27,8 @@ const host: SettingSource["host"] = {
   },
 };
 
-/** Fills `address`, `token` and `fetch`. Reads the variables now, and their files when needed. */
-export function withEnvironment<Options extends BasicClientOptions>(options: Options): Options {
+/** Fills `address`, `token` and `channel`. Reads the variables now, and their files when needed. */
+export function withEnvironment<Options extends BasicClientOptions>(options: Options): Options & { readonly channel: Channel } {
   const env = grantedEnvironment();
   if (!options.address) refuseEnterpriseVariables(env);
 
@@ -58,7 +59,7 @@ export function withEnvironment<Options extends BasicClientOptions>(options: Opt
 
   return {
     token: setting("CONSUL_HTTP_TOKEN_FILE") ? createTokenReloader(source, onError) : setting("CONSUL_HTTP_TOKEN"),
-    fetch: createAgentFetch({
+    channel: createAgentChannel({
       proxies: proxyFromEnvironment(env),
       socketPaths,
       headers: authorizationOf(source),

@@ -8,6 +8,7 @@
 import { setMaxListeners } from "node:events";
 import { clearInterval, setInterval } from "node:timers";
 import type { TLSSocket } from "node:tls";
+import type { Cancel } from "../../../core/base/types/cancel.ts";
 import { abortWith, CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
 import { runDetached } from "../context.ts";
 import { AttemptError } from "../fetch/sending.ts";
@@ -15,7 +16,7 @@ import { abortAfter, abortable, linkedAbortController } from "../waiting.ts";
 import { dial, type Route } from "./dial.ts";
 import { type Connection, exchange } from "./exchange.ts";
 import { Http1Connection } from "./http1.ts";
-import { encodeRequest } from "./request.ts";
+import { type EncodedRequest, encodeRequest } from "./request.ts";
 import { type ResponseHead, toResponse } from "./response.ts";
 
 const sweepInterval = 500;
@@ -28,25 +29,22 @@ export class Pool {
   #sweeper: ReturnType<typeof setInterval> | undefined;
 
   /** Rejects as `Sender.send` does. */
-  send(route: Route, path: string, init: RequestInit, timeout: number): Promise<Response> {
-    return this.request(route, path, init, timeout, toResponse);
+  async send(route: Route, path: string, init: RequestInit, timeout: number): Promise<Response> {
+    if (init.signal) allowManyListeners(init.signal);
+    return this.request(await encodeRequest(route, path, init), timeout, toResponse);
   }
 
   /** Like {@link send}, but resolves with the result of `read`, which must consume the body. */
   async request<Result>(
-    route: Route,
-    path: string,
-    init: RequestInit,
+    request: EncodedRequest,
     timeout: number,
     read: (head: ResponseHead) => Result | Promise<Result>,
   ): Promise<Result> {
-    const request = await encodeRequest(route, path, init);
-    const { signal } = request;
-    if (signal) allowManyListeners(signal);
+    const { route, signal } = request;
     const deadline = performance.now() + (timeout || Infinity);
 
     for (let isRepeat = false; ; isRepeat = true) {
-      signal?.throwIfAborted();
+      if (signal?.aborted) throw signal.reason;
       const connection = this.#take(route) ?? (await this.#openBefore(deadline, route, signal));
       try {
         return await exchange(connection, request, deadline - performance.now()).then(read);
@@ -96,7 +94,7 @@ export class Pool {
     return found;
   }
 
-  async #openBefore(deadline: number, route: Route, signal: AbortSignal | undefined): Promise<Connection> {
+  async #openBefore(deadline: number, route: Route, signal: Cancel | undefined): Promise<Connection> {
     const limit = linkedAbortController(signal);
     const end = abortWith(this.#closing, limit);
     abortAfter(limit, deadline - performance.now(), () => new Error("no connection within the timeout of the request"));
@@ -138,9 +136,9 @@ export class Pool {
 }
 
 /** Runs `open` outside the caller's context. Its failure proves that no request was sent. */
-function asConnectAttempt<Result>(open: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
+function asConnectAttempt<Result>(open: () => Promise<Result>, signal?: Cancel): Promise<Result> {
   return runDetached(open).catch((cause: unknown) => {
-    signal?.throwIfAborted();
+    if (signal?.aborted) throw signal.reason;
     throw isUnsent(cause) ? cause : new AttemptError("connect-failure", cause);
   });
 }

@@ -1,6 +1,7 @@
 /** From the arguments of `fetch` to headers and bytes. */
 import { Buffer } from "node:buffer";
 import { Readable } from "node:stream";
+import type { Cancel } from "../../../core/base/types/cancel.ts";
 import { FetchError } from "../errors.ts";
 import { type BlobLike, isBlobLike, isReplayable, usedBodyError } from "../fetch/body.ts";
 import type { Route } from "./dial.ts";
@@ -17,7 +18,7 @@ export interface EncodedRequest {
   readonly path: string;
   readonly headers: Record<string, string>;
   readonly body: Uint8Array | BlobLike | AsyncIterable<Uint8Array | string> | undefined;
-  readonly signal: AbortSignal | undefined;
+  readonly signal: Cancel | undefined;
 }
 
 /** Rejects with a `TypeError` where `fetch` would. Leaves a stream unread. */

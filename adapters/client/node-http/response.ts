@@ -1,9 +1,8 @@
 /** From a response of node:http or node:http2 to a `Response`. */
 import { Buffer } from "node:buffer";
 import { PassThrough, type Readable } from "node:stream";
-import { text } from "../../../core/base/bytes.ts";
+import { type AgentResponse, bufferedResponse, findHeader } from "../channel.ts";
 import { ConsulError } from "../errors.ts";
-import type { AgentResponse } from "../exchange.ts";
 import { statusesWithoutBody, withFields } from "../fetch/response.ts";
 import { AttemptError } from "../fetch/sending.ts";
 import { type DecoderFactory, decode, decodersOf } from "./decoding.ts";
@@ -48,26 +47,13 @@ export function toResponse(head: ResponseHead): Response | Promise<Response> {
   return toBufferedResponse(head, headers);
 }
 
-/**
- * Reads a whole response for the client's own calls. On Node, a `Response` and its web stream
- * would be the most expensive part of a call.
- */
+/** Reads a whole response for the client's own calls. */
 export async function toAgentResponse(head: ResponseHead): Promise<AgentResponse> {
-  const { status } = head;
-  const { headers, encoding } = parseHeaders(head.rawHeaders);
+  const { status, rawHeaders } = head;
   // Only a proxy compresses without being asked, or switches protocols.
-  if (encoding || status < 200) return toResponse(head);
+  if (findHeader(rawHeaders, "content-encoding") || status < 200) return toResponse(head);
 
-  const body = await readBody(head);
-  const byName = new Map(headers);
-  return {
-    status,
-    ok: status < 300,
-    type: "default",
-    headers: { get: (name) => byName.get(name.toLowerCase()) ?? null, has: (name) => byName.has(name.toLowerCase()) },
-    text: async () => text(body),
-    arrayBuffer: async () => new Uint8Array(body).buffer,
-  };
+  return bufferedResponse(status, rawHeaders, await readBody(head));
 }
 
 /** Returns the end-to-end headers, and the list of all content codings. */

@@ -3,12 +3,15 @@
  * those from a socket, so they get the same validation and the same ACL checks.
  */
 
+import { emptyBytes, utf8 } from "../../../core/base/bytes.ts";
 import type { Millis } from "../../../core/base/types/ids.ts";
 import type { InternalContext } from "../../../core/interfaces/plugin/plugin.ts";
 import { runSoon } from "../../../core/ports/clock.ts";
 import type { Address } from "../../../core/ports/mod.ts";
-import { inProcessHttpApiPoint } from "../../../plugins/http/route.ts";
+import { toResponse } from "../../../plugins/http/fetch-request.ts";
+import { inProcessAddress, inProcessHttpApiPoint } from "../../../plugins/http/route.ts";
 import { parseOptions } from "../../client/arguments.ts";
+import { bufferedResponse, type Channel } from "../../client/channel.ts";
 import { ConsulError } from "../../client/errors.ts";
 import { type ClientFactory, clientRules } from "../../client/fetch/client.ts";
 import type { Client, ClientOptions } from "../../client/fetch/types.ts";
@@ -42,15 +45,26 @@ export interface InProcessClient {
 
 export function createInProcessClient(
   agent: Pick<InternalContext<unknown>, "extensions" | "runtime">,
-  { clientFactory, from, onFailure, onActiveChange, intercept = (send) => send(), ...given }: InProcessClientOptions,
+  {
+    clientFactory,
+    from = inProcessAddress,
+    onFailure,
+    onActiveChange,
+    intercept = (send) => send(),
+    ...given
+  }: InProcessClientOptions,
 ): InProcessClient {
   let isConnected = true;
 
-  const fetch = (url: string, { method, headers, body, signal }: RequestInit): Promise<Response> => {
+  const channel: Channel = async ({ method, url, token, body, cancel }) => {
     if (!isConnected) throw disconnectedError();
     const [api] = agent.extensions(inProcessHttpApiPoint);
     if (api === undefined) throw new ConsulError("bad-request", 'The client needs the plugin "http", which this agent lacks');
-    return api.fetch(new Request(url, { method, headers, body, signal } as RequestInit), from);
+
+    // The bytes are copied, because the caller may change them.
+    const bytes = typeof body === "string" ? utf8(body) : body && (await new Response(body).bytes());
+    const reply = await api.call({ method, url, token, body: bytes ?? emptyBytes, cancel, from });
+    return reply.stream ? toResponse(method, reply) : bufferedResponse(reply.status, reply.headers, reply.body);
   };
 
   // A request in process needs no I/O, so a loop of them would starve timers and sockets.
@@ -73,7 +87,7 @@ export function createInProcessClient(
     shutdownTimeout: clientCloseTimeout,
     ...parseOptions(clientRules, given),
     address: "http://agent",
-    fetch,
+    channel,
     intercept: interceptAndYield,
   };
   const parts = clientFactory(options, { onChange: ({ participants }) => onActiveChange?.(participants.size > 0) });

@@ -38,12 +38,11 @@ describe("BlockingQueryCache", () => {
     test.after(() => server.close());
     await once(server, "listening");
     let attempts = 0;
-    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-    const fetchFromAgent = withEnvironment<BasicClientOptions>({ address: url }).fetch!;
-    assert.equal(
-      await openCache(test, async (_, init) => (attempts++ < 2 ? fetchFromAgent(url, init) : respond("room")))(),
-      "room",
-    );
+    const url = new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`);
+    const { channel } = withEnvironment({ address: url.href });
+    const send = (cancel: AbortSignal) => channel({ method: "GET", url, token: "", body: null, cancel }) as Promise<Response>;
+    const read = openCache(test, async (_, { signal }) => (attempts++ < 2 ? send(signal!) : respond("room")));
+    assert.equal(await read(), "room");
   });
 
   for (const [text, expected] of [

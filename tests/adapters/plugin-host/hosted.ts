@@ -1,4 +1,5 @@
 /** Runs a plugin in a real plugin host, but in virtual time and with a scripted HTTP API. */
+import { linkedAbortController } from "../../../adapters/client/waiting.ts";
 import { preparePlugins } from "../../../adapters/composition/user-plugins.ts";
 import type { Plugin, PluginContext } from "../../../adapters/plugin-host/mod.ts";
 import type { WarningType } from "../../../core/base/warnings/warnings.ts";
@@ -7,7 +8,8 @@ import { createHooks } from "../../../core/interfaces/plugin/hooks.ts";
 import { PluginHost } from "../../../core/interfaces/plugin/host.ts";
 import type { InternalPlugin } from "../../../core/interfaces/plugin/plugin.ts";
 import type { Logger } from "../../../core/ports/mod.ts";
-import { inProcessHttpApiPoint } from "../../../plugins/http/route.ts";
+import { fromResponse } from "../../../plugins/http/fetch-request.ts";
+import { type ClientCall, inProcessHttpApiPoint } from "../../../plugins/http/route.ts";
 import { assert } from "../../support/harness.ts";
 import { settle, VirtualClock } from "../../support/virtual-clock.ts";
 
@@ -45,14 +47,20 @@ export async function hosted(setup: NonNullable<Plugin["setup"]>, { settings = {
   };
 
   const api = { requests: [] as Request[], respond: (_request: Request): Response | Promise<Response> => Response.json(true) };
-  async function fetch(request: Request): Promise<Response> {
+  async function call({ method, url, token, body, cancel }: ClientCall) {
+    const request = new Request(url.origin + url.pathname + url.search, {
+      method,
+      headers: token ? { "X-Consul-Token": token } : {},
+      body: body.length > 0 ? body.slice() : null,
+      signal: linkedAbortController(cancel).signal,
+    });
     api.requests.push(request);
-    return api.respond(request);
+    return fromResponse(await api.respond(request), false);
   }
   const http: InternalPlugin = {
     kind: "internal",
     name: "http",
-    setup: ({ extend }) => extend(inProcessHttpApiPoint, { fetch } as never),
+    setup: ({ extend }) => extend(inProcessHttpApiPoint, { call } as never),
   };
 
   let context: PluginContext | undefined;

@@ -45,7 +45,7 @@ class Scene {
       setup: (context) =>
         context.extend(inProcessHttpApiPoint, {
           send: (request) => this.#respond(request),
-          fetch: () => assert.fail("watches use send"),
+          call: () => assert.fail("watches use send"),
         }),
     };
     this.host = new PluginHost({

@@ -1,19 +1,21 @@
 /** Requests to agents. They take a proxy exactly where those of Consul's own client would. */
 
 import { utf8 } from "../../../core/base/bytes.ts";
+import type { Cancel } from "../../../core/base/types/cancel.ts";
 import type { ProxySelector } from "../../../core/formats/go/http-proxy.ts";
 import type { HttpClientRequest } from "../../../core/ports/http.ts";
 import type { ByteStream } from "../../../core/ports/mod.ts";
 import { CancelSource } from "../../../core/scheduling/time/cancel-source.ts";
 import { goErrorText } from "../../ports/node-api/system/go-errors.ts";
 import { connectAlongRoute, dialRouteOf, needsAbsoluteFormTarget } from "../../ports/portable/http/http-route.ts";
+import type { AgentResponse, Channel } from "../channel.ts";
 import { ConsulError, requestError } from "../errors.ts";
-import type { AgentFetch, AgentResponse } from "../exchange.ts";
 import { AttemptError } from "../fetch/sending.ts";
 import { singleton } from "../singleton.ts";
 import { abortable } from "../waiting.ts";
 import { clock, type Route, tls } from "./dial.ts";
 import { Pool } from "./pool.ts";
+import { encodeRequest } from "./request.ts";
 import { toAgentResponse } from "./response.ts";
 
 /** As in Go. The client's `timeout` usually comes first. */
@@ -64,20 +66,23 @@ interface AgentAccess {
 
 type AgentRoute = Route & { readonly isForProxy: boolean };
 
-/** Makes the default of the option `fetch`. */
-export function createAgentFetch(access: AgentAccess): AgentFetch {
+export function createAgentChannel(access: AgentAccess): Channel {
   /** One for each address of the client. */
   const routes = new Map<string, AgentRoute>();
-  return async (href, init) => {
-    const { origin, pathname, search } = new URL(href);
+  return async ({ method, url: { href, origin, pathname, search }, token, body, cancel }) => {
     const route = routes.get(origin) ?? routeTo(origin, access);
     routes.set(origin, route);
-    const send = () => pool.request(route, route.isForProxy ? href : pathname + search, init, 0, toAgentResponse);
+
+    async function send(): Promise<AgentResponse> {
+      const request = await encodeRequest(route, route.isForProxy ? href : pathname + search, { method, body });
+      if (token) request.headers["x-consul-token"] = token;
+      return pool.request({ ...request, signal: cancel }, 0, toAgentResponse);
+    }
 
     try {
       if (blockingPattern.test(search)) return await send();
       const kind = urgentPatterns.findIndex((pattern) => pattern.test(href));
-      return await enqueue(`${kind} ${route.socketPath ?? origin}`, send, init.signal!);
+      return await enqueue(`${kind} ${route.socketPath ?? origin}`, send, cancel);
     } catch (error) {
       throw withTlsHint(error instanceof AttemptError ? error.cause : error, route);
     }
@@ -95,7 +100,7 @@ function withTlsHint(cause: unknown, { socketPath, origin }: Route): unknown {
   return requestError("unavailable", `TLS with ${socketPath ?? origin} failed (${reason}). ${hint}`, { cause });
 }
 
-async function enqueue(name: string, send: () => Promise<AgentResponse>, signal: AbortSignal): Promise<AgentResponse> {
+async function enqueue(name: string, send: () => Promise<AgentResponse>, signal: Cancel): Promise<AgentResponse> {
   const queue = queues.get(name) ?? new Set();
   queues.set(name, queue);
   let start!: () => void;
