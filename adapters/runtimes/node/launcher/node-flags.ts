@@ -14,7 +14,23 @@ export const memoryFlags = ["--v8-pool-size=1", "--heap-growing-percent=50", "--
  * slows the start of Node.
  */
 export function nodeFlags(args: readonly string[]): string[] {
-  return isLongRunning(args) ? [...memoryFlags, ...heapFlags()] : [];
+  if (!isLongRunning(args)) return [];
+
+  const mebibytes = memoryLimitInMebibytes();
+  return [...bufferFlags(process.versions.node, mebibytes), ...memoryFlags, ...heapFlags(mebibytes)];
+}
+
+/** Below this memory limit, an agent cannot spare the memory that {@link bufferFlags} take. */
+const bufferFlagsMebibytesMin = 512;
+
+/**
+ * Without these flags, V8 collects the whole heap after every few megabytes of short-lived buffers,
+ * which doubles the cost of large values. They take about a tenth more memory. V8 may remove them
+ * in any major release, and Node does not start with an unknown flag.
+ */
+export function bufferFlags(nodeVersion: string, mebibytes: number): string[] {
+  if (!nodeVersion.startsWith("26.") || mebibytes < bufferFlagsMebibytesMin) return [];
+  return ["--initial-old-space-size=64", "--external-memory-accounted-in-global-limit"];
 }
 
 /** A control group of version 1 that has no limit reports far more than this. */
@@ -27,11 +43,10 @@ const heapSizeFlag = /max[-_]old[-_]space[-_]size/;
  * Gives the heap three quarters of the memory limit. Node would give it half of a container's
  * memory, and at most 4 GiB.
  */
-function heapFlags(): string[] {
+function heapFlags(mebibytes: number): string[] {
   const nodeOptions = process.env["NODE_OPTIONS"] ?? "";
   if (heapSizeFlag.test(nodeOptions)) return [];
 
-  const mebibytes = memoryLimitInMebibytes();
   const hasLimit = mebibytes < mebibytesMax;
   if (!hasLimit) return [];
   const heapMebibytes = Math.floor((mebibytes * 3) / 4);
