@@ -1,4 +1,8 @@
 /**
+ * A smaller client for web pages, which calls only the HTTP API.
+ *
+ * @module proconsul/client/basic
+ * @privateRemarks
  * `proconsul/client/basic`: the part of the client that calls only agents. It needs `fetch` and
  * timers, and stays small enough for a web page. docs/guides/client.md is its guide.
  *

@@ -105,7 +105,12 @@ export interface CreateAgentOptions {
   readonly logger?: AgentLogger;
   /** Built-in features to leave out. A configuration that needs one is rejected. Default: none. */
   readonly without?: readonly Feature[];
-  /** @unstable Replaces parts of the agent, with `override` of `proconsul/unstable`. */
+  /**
+   * Replaces parts of the agent, with `override` of `proconsul/unstable`. Any release may change
+   * this option.
+   *
+   * @experimental
+   */
   readonly overrides?: readonly Override[];
 }
 
@@ -179,6 +184,8 @@ export interface AgentHandle {
      * Registers a service and its checks, or replaces the service with the same ID. The ID defaults
      * to the name.
      *
+     * @param definition A `service` as in a configuration file. Keys may also be in camelCase, and
+     *   durations in milliseconds.
      * @throws {AgentError} With the code `"bad-request"` if the definition is invalid.
      * @example
      * import { createAgent } from "proconsul";
@@ -197,6 +204,8 @@ export interface AgentHandle {
      * Registers a health check, or replaces the check with the same ID. The ID defaults to the
      * name.
      *
+     * @param definition A `check` as in a configuration file. Keys may also be in camelCase, and
+     *   durations in milliseconds.
      * @throws {AgentError} With the code `"bad-request"` if the definition is invalid, or
      *   `"not-found"` if it refers to a service that this agent does not have.
      */

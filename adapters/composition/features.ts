@@ -1,7 +1,8 @@
 /**
- * `proconsul/features`: the optional features that run on every runtime. `consul agent` and
- * `createAgent`, also that of `proconsul/web`, have all of them built in. At the edge, import those
- * that you need (docs/guides/edge.md).
+ * The optional features that run on every runtime. `consul agent` and `createAgent`, also that of
+ * `proconsul/web`, have all of them built in. At the edge, import those that you need.
+ *
+ * @module proconsul/features
  */
 import { aclPlugin as internalAcl } from "../../plugins/acl/plugin.ts";
 import { connectPlugin as internalConnect } from "../../plugins/connect/plugin.ts";

@@ -8,7 +8,11 @@ import type { ConfigSources } from "../../core/config/load.ts";
 import type { Hooks } from "../../core/interfaces/plugin/hooks.ts";
 import { type Requirement, requirements } from "./required-plugins.ts";
 
-/** The name of a built-in feature that can be left out. */
+/**
+ * The name of a built-in feature that can be left out.
+ *
+ * @useDeclaredType
+ */
 export type Feature = (typeof features)[number];
 
 export const features = [

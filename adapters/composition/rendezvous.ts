@@ -1,4 +1,9 @@
-/** `proconsul/rendezvous` on Node, Bun and Deno, where it also has a storage on disk. */
+/**
+ * The rendezvous server as a fetch handler, which needs only web APIs. On Node, Bun and Deno it can
+ * also store its data in a directory.
+ *
+ * @module proconsul/rendezvous
+ */
 import { fileStorage } from "../../plugins/auto-join/rendezvous/file-storage.ts";
 import type { RendezvousStorage } from "../../plugins/auto-join/rendezvous/mod.ts";
 import { nodeApiFactories } from "../ports/node-api/runtime.ts";

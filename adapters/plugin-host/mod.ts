@@ -1,6 +1,8 @@
 /**
- * `proconsul/plugin`: the stable interface for plugins. Start with {@link definePlugin} and
- * {@link PluginContext}. A plugin in plain JavaScript does not have to import anything.
+ * The stable interface for plugins. Start with {@link definePlugin} and {@link PluginContext}. A
+ * plugin in plain JavaScript does not have to import anything.
+ *
+ * @module proconsul/plugin
  */
 
 // Plugins and their context.

@@ -1,6 +1,8 @@
 /**
- * `proconsul/testing`: the contract tests of a key-value store. The built-in stores pass the same
- * tests.
+ * The contract tests of your own key-value store, for any test runner. The built-in stores pass the
+ * same tests.
+ *
+ * @module proconsul/testing
  */
 import { checkedKeyValueStore, openKeyValueStorage } from "../ports/portable/storage/key-value-storage.ts";
 import type { KeyValueStore } from "../ports/portable/storage/key-value-store.ts";

@@ -1,10 +1,16 @@
 // docs/reference/metrics.md. The metrics are found in the sources, as calls of the port `Metrics`.
 
 import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
 import { sources } from "../gates/sources.mjs";
+import { installTool } from "../setup/tools.mjs";
 import { readDescriptions } from "./descriptions.mjs";
 import { code, contents, fill, link, page } from "./markdown.mjs";
-import { ts } from "./typescript.mjs";
+
+// This needs the compiler API of TypeScript 6, which TypeDoc brings. With `import`, Node would
+// first search the compiler's 9 MB for exports, which takes seconds.
+const ts = createRequire(join(await installTool("typedoc"), "package.json"))("typescript");
 
 const key = (name) => link(code(name), name, "configuration.md");
 

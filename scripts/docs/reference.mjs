@@ -8,9 +8,8 @@ import { commandsPage } from "./commands.mjs";
 import { configTypes, configTypesFile } from "./config-types.mjs";
 import { configurationPage } from "./configuration.mjs";
 import { httpApiPage } from "./http-api.mjs";
-import { libraryFolder, libraryPages } from "./library.mjs";
+import { libraryFolder, libraryPages } from "./library.ts";
 import { metricsPage } from "./metrics.mjs";
-import { publicApiList } from "./public-api.mjs";
 
 /** `pages` resolves with the text of each file. A part owns all files in its `folder`. */
 export const parts = {
@@ -27,7 +26,6 @@ export const parts = {
     },
   },
   library: { pages: libraryPages, folder: libraryFolder },
-  api: { pages: publicApiList },
 };
 
 /** The findings of the gate: files that differ from the code, or missing descriptions. */

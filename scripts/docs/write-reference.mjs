@@ -12,10 +12,8 @@ await runScript("reference", async () => {
   await installPackages();
   const { parts, staleFiles, surplusFiles } = await import("./reference.mjs");
   const { values, positionals } = parseArgs({ options: { check: { type: "boolean" } }, allowPositionals: true });
-  // The list of the public interface must not change as a side effect.
-  const names = positionals.length > 0 ? positionals : ["agent", "library"];
-  if (!names.every((name) => Object.hasOwn(parts, name)))
-    throw new Error("usage: scripts/reference [--check] [agent] [library] [api]");
+  const names = positionals.length > 0 ? positionals : Object.keys(parts);
+  if (!names.every((name) => Object.hasOwn(parts, name))) throw new Error("usage: scripts/reference [--check] [agent] [library]");
   for (const name of names) {
     if (values.check) {
       reportFindings(await staleFiles(name));

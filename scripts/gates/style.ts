@@ -25,7 +25,9 @@ const folderIndexes = ["core", "core/scheduling", "adapters", "plugins", "tests"
 );
 const documentFolders = ["docs", "examples", "plugins/ui", "scripts/mutation", "tests/history", "tests/restrictions"];
 const documents = [...sources(documentFolders, /\.md$/), ...[...rootDocuments(), ...folderIndexes].map(read)];
-const prose = [...documents, ...everything.filter(({ file }) => /\.(?:tsx?|mjs|cjs)$|\/[a-z-]+$/.test(file))];
+// TypeDoc does not wrap its pages.
+const wrapped = documents.filter(({ file }) => !file.startsWith("docs/reference/library/"));
+const prose = [...wrapped, ...everything.filter(({ file }) => /\.(?:tsx?|mjs|cjs)$|\/[a-z-]+$/.test(file))];
 const programFiles = program.map(({ file }) => file);
 const architecturePages = ["ARCHITECTURE.md", "core/scheduling/README.md"].map(read);
 const layerIndexes = ["core", "adapters", "plugins"].map((folder) => read(`${folder}/README.md`));

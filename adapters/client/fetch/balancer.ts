@@ -24,6 +24,8 @@ const retryConcurrencyMin = 3;
 /**
  * The end of an attempt. "error" is a response such as a status from 500 on, and "reset" a
  * connection that broke. "cancelled" says nothing about the instance.
+ *
+ * @useDeclaredType
  */
 export type Outcome = (typeof outcomes)[number];
 export const outcomes = ["success", "error", "connect-failure", "reset", "timeout", "cancelled"] as const;

@@ -1,4 +1,9 @@
 /**
+ * The client, which works with any Consul. It calls the HTTP API, registers servers, and calls
+ * services by name. On Node, Bun and Deno it also has mutual TLS.
+ *
+ * @module proconsul/client
+ * @privateRemarks
  * `proconsul/client` on Node, Bun and Deno, where the client has its own connections and mutual
  * TLS. docs/guides/client.md is its guide.
  *

@@ -1,4 +1,8 @@
 /**
+ * Runs a server in a Durable Object of Cloudflare Workers.
+ *
+ * @module proconsul/edge
+ * @privateRemarks
  * `proconsul/edge`: Consul as a Durable Object. docs/guides/edge.md explains how to deploy it.
  *
  *   request ─► /rendezvous/… ─► the rendezvous server, which has tokens of its own

@@ -1,4 +1,8 @@
-/** `proconsul/cli` on Node. */
+/**
+ * Runs the command `consul` with your own plugins, for a custom executable.
+ *
+ * @module proconsul/cli
+ */
 import { runProgram } from "../../composition/main.ts";
 import type { RunConsulOptions } from "../../composition/program.ts";
 import { createRuntime } from "./runtime.ts";

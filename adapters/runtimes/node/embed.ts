@@ -1,4 +1,8 @@
-/** The library `proconsul` on Node. */
+/**
+ * Starts an agent, or a whole cluster for a test, in your own process.
+ *
+ * @module proconsul
+ */
 import type { ClusterHandle, CreateClusterOptions } from "../../composition/cluster/cluster.ts";
 import { type AgentHandle, type CreateAgentOptions, createEmbeddedAgent } from "../../composition/embed.ts";
 import { embeddedPreset } from "../../composition/presets.ts";

@@ -1,6 +1,8 @@
 /**
- * The library `proconsul` in browsers and under workerd. On any runtime, it can be imported as
- * `proconsul/web`.
+ * Starts a server without sockets, on any runtime. In a browser and under workerd, `proconsul` is
+ * this module.
+ *
+ * @module proconsul/web
  */
 
 import { AgentError } from "../../../core/base/errors/errors.ts";
