@@ -108,8 +108,11 @@ export interface BasicClient {
 
   /**
    * Shuts down gracefully: deregisters instances, drains servers, releases locks and ends watches.
-   * It does not reject; failures go to `onError`. Afterwards, `lock` rejects with `"closed"`, and
-   * other calls still work.
+   * It does not reject; failures go to `onError`.
+   *
+   * From the last step on, new and waiting calls to `lock` reject with `"closed"`. A function that
+   * ignores its signal keeps its lock, which then expires as after a crash. `register` rejects
+   * during the shutdown, and reopens the client after it. Other calls keep working.
    */
   close(): Promise<void>;
 

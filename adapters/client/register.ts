@@ -29,7 +29,21 @@ const reportsPerTtl = 3;
  */
 const ownerReadShare = 0.25;
 
-/** A registered instance, whose health the client keeps reporting. */
+/**
+ * A registered instance, whose health the client keeps reporting.
+ *
+ * It replaces a predecessor at once: an instance with the same name, address and port, or one on
+ * the same machine with the same port, or with the same name and a generated `id`. To show that its
+ * process is running, it binds a UDP port on `127.0.0.1`, which on Deno needs `--allow-net` and
+ * `--allow-sys`.
+ *
+ * It takes over an instance with the same `id`, even from a running process. Maintenance mode stays
+ * enabled. The earlier process stops reporting its health, and registers again if the new owner
+ * deregisters, exits or misses its `ttl`.
+ *
+ * A hot reload replaces only a registration with the same `id`, or the same name, address and port.
+ * If you change those values, restart the process.
+ */
 export interface Registration {
   /** The ID of the instance on its agent. */
   readonly id: string;

@@ -87,8 +87,9 @@ export interface PluginContext<Config = unknown> {
   /**
    * The client of `proconsul/client`, connected to this agent in process. It uses the `token` of
    * the plugin's block, or else the agent's default token. It works from `start` on, and calls in
-   * `start` wait until the agent has found a leader. Its watches, locks and registrations end when
-   * the plugin stops.
+   * `start` wait until the agent has found a leader. Later calls wait about 10 s for one, and then
+   * fail. It can have 4,096 calls in progress, including its watches. Its watches, locks and
+   * registrations end when the plugin stops.
    */
   readonly consul: Client;
   /** Writes to the agent's log, under the plugin's name. */

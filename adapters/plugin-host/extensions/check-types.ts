@@ -21,7 +21,14 @@ import { applySchema, type Schema, schemaRule } from "../support/schema.ts";
 import type { PluginScope } from "../support/scope.ts";
 import { describeThrown } from "../support/status.ts";
 
-/** A kind of health check. The agent schedules its checks, and applies their thresholds. */
+/**
+ * A kind of health check. The agent schedules its checks, and applies their thresholds.
+ *
+ * While the plugin is starting, its checks keep their status for up to ten runs. If a new version
+ * of the plugin rejects the settings of a persisted check, that check stays critical until it is
+ * registered with valid settings. The agent does not run a check again while two of its timed-out
+ * runs are still pending, so pass `signal` on.
+ */
 export interface CheckType<Settings = unknown> {
   /** The `type` in a check's definition: up to 64 lower-case letters, digits, "-" and "_". */
   readonly name: string;

@@ -60,6 +60,10 @@ export interface RouteContext {
    * errors pass, the caller gets that status, such as 403. The client is closed when the response
    * has ended.
    *
+   * `caller.fetch` looks a service up with the request's token, but does not send that token to the
+   * service. It repeats the lookup and opens a new connection for each request, so `consul.fetch`
+   * is faster.
+   *
    * Reading this property throws an error with the status 400 if those parameters contradict each
    * other, or if the request names a namespace, a partition or a peer.
    */
