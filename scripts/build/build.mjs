@@ -43,7 +43,7 @@ for (const runtime of ["node", "bun", "deno"]) {
 }
 // The other entries of the package are the same for all runtimes. All entries share chunks. So
 // there is one class AgentError and one `httpRoutes`, whichever entry they are imported from.
-for (const { source, imported } of libraryEntries()) entryPoints[basename(imported.default, ".mjs")] ??= source;
+for (const { source, module } of libraryEntries()) entryPoints[basename(module, ".mjs")] ??= source;
 
 const settings = ["package.json", "package-lock.json", "tsconfig.json"];
 const sources = [...["core", "adapters", "plugins", "scripts/build"].flatMap(treeOf), ...settings];
@@ -127,14 +127,6 @@ await build({
   minifySyntax: true,
   minifyWhitespace: true,
 });
-// For all other entries, `require` loads the ES module.
-for (const { required } of libraryEntries()) {
-  const { types, ...modules } = required;
-  for (const name of Object.values(modules).map((file) => basename(file, ".cjs"))) {
-    const wrapper = join(outdir, `${name}.cjs`);
-    if (!existsSync(wrapper)) writeFileSync(wrapper, `module.exports = require("./${name}.mjs");\n`);
-  }
-}
 const nodeFlags = ["adapters/runtimes/node/launcher/node-flags.ts"];
 await build({ ...common, entryPoints: nodeFlags, outdir, splitting: false, banner: {} });
 await build({

@@ -1,8 +1,9 @@
 // Builds types/, which has the declarations of the package's entry points. It is apart from dist/,
 // because `npm start` replaces dist/ without the compiler. Paths are relative to the clone.
 //
-// `import` and `require` share the declarations, so that each class exists once. They are CommonJS,
-// because TypeScript lets ESM import those under every `module` setting, but not the reverse.
+// The client's CommonJS builds share the declarations, so that each class exists once. These are
+// CommonJS, because TypeScript lets ESM import those under every `module` setting, but not the
+// reverse.
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { run } from "../setup/process.mjs";

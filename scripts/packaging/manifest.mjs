@@ -14,14 +14,13 @@ export const readManifest = () => JSON.parse(readFileSync(join(root, "package.js
 
 /**
  * Returns the entry points of the library. Each has its `subpath`, such as "./client", the path of
- * its `source`, and the files that `import` and `require` load, by condition.
+ * its `source`, and the ES `module` that a runtime without a condition of its own loads.
  */
 export function libraryEntries() {
   const entries = Object.entries(readManifest().exports).filter(([, conditions]) => conditions[sourceCondition] !== undefined);
   return entries.map(([subpath, conditions]) => ({
     subpath,
     source: conditions[sourceCondition],
-    imported: conditions.default,
-    required: conditions.require,
+    module: conditions.default.default ?? conditions.default,
   }));
 }

@@ -351,8 +351,8 @@ console.log(typeof createRendezvous);`;
   console.log(classes.map((type) => [...errors, new Own(), new Error(), null].filter((error) => error instanceof type).length).join());
 });`;
     writeFileSync(join(app, "forms.cjs"), source);
-    const asOldNode = process.features.require_module ? ["--no-experimental-require-module"] : [];
-    for (const flags of runtime === "node" ? [asOldNode, [...asOldNode, "--conditions=browser"]] : [[]]) {
+    const asJest = ["--no-experimental-require-module"];
+    for (const flags of runtime === "node" ? [asJest, [...asJest, "--conditions=browser"]] : [[]]) {
       const { stdout, stderr } = await start(program, ...flags, "forms.cjs");
       assert.equal(stdout, "5,5,5,5,1\n", stderr);
     }
@@ -387,7 +387,8 @@ console.log(typeof createRendezvous);`;
       const entries = importing(Object.keys(libraryEntries()));
       for (const file of ["all.mts", "all.cts"]) writeFileSync(join(app, file), entries);
       compile("all.mts", "all.cts");
-      compile("all.mts", "all.cts", "--module", "node16");
+      writeFileSync(join(app, "client.cts"), importing(["client", "client/basic"]));
+      compile("all.mts", "client.cts", "--module", "node16");
       compile("all.mts", "--module", "preserve");
       compile("all.mts", "--lib", "es2022", ...nodeTypes);
     });
