@@ -8,8 +8,8 @@ import { installTool } from "./tools.mjs";
 
 export { runtimeNames } from "./clone.cjs";
 
-/** The oldest releases on which the scripts run. */
-const oldest = { node: "26.0.0", bun: "1.3.4", deno: "2.8.0" };
+/** The oldest supported releases. docs/reference/compatibility.md names them, too. */
+const oldest = { node: "26.0.0", bun: "1.5.0", deno: "2.9.11" };
 
 /** The npm packages of Bun and Deno come from their makers, and have their programs here. */
 const packagedPrograms = { bun: "bun/bin/bun.exe", deno: isWindows ? "deno/deno.exe" : "deno/deno" };
