@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { embedPage } from "./page.mjs";
 
-/** The options of esbuild that the program and the tests share. */
+/** The options of esbuild that all bundles of the program share. */
 export const common = {
   bundle: true,
   format: "esm",

@@ -13,16 +13,7 @@ export const areas = {
   },
   raft: {
     sources: ["core/protocols/raft"],
-    // Not the simulation in core/protocols/raft/slow/cluster, which is no part of `npm test`.
-    tests: [
-      ...["by-hand", "cannot-write", "cases", "conflict", "driver", "group", "hostile", "log"].map(
-        (name) => `core/protocols/raft/${name}`,
-      ),
-      ...["metrics", "pieces", "recorded", "recovery", "restore", "rules/", "snapshot"].map(
-        (name) => `core/protocols/raft/${name}`,
-      ),
-      ...["protocols/raft/uncommitted", "protocols/raft/wire", "agent/server/recovery"].map((name) => `core/${name}`),
-    ],
+    tests: ["core/protocols/raft/", "core/agent/server/recovery"],
   },
   checks: {
     sources: ["core/agent/checks"],

@@ -12,8 +12,8 @@ import { installPackages } from "../setup/packages.mjs";
 import { portablePath, root } from "../setup/process.mjs";
 import { runScript } from "../setup/runtimes.mjs";
 import { installTool } from "../setup/tools.mjs";
-import { bundleTests, filesEndingWith } from "../testing/bundle.mjs";
-import { chooseJobs } from "../testing/tiers.mjs";
+import { listTests } from "../testing/files.ts";
+import { chooseJobs } from "../testing/tiers.ts";
 import { areas } from "./areas.mjs";
 import { listMutants, positionOf, rangeOf, takeSample } from "./sample.mjs";
 
@@ -24,7 +24,7 @@ const usage = `usage: scripts/mutate [--sample N] [--seed N] [--survivors] [--te
   --seed N         the default is 1
   --survivors      tests only the mutants that survived the last run with this target and seed
   --tests FILTER   uses the test files whose path contains it; by default those of the area, or
-                   those of \`npm test\` that import the target
+                   those in the target's folder below tests/, except the slow ones
   --concurrency N  the number of mutants that are tested at once; by default one for each core
 
 docs/internals/testing.md has the details.`;
@@ -61,22 +61,8 @@ function sourcesBelow(path) {
   return files.filter((file) => /(?<!\.d)\.tsx?$/.test(file));
 }
 
-/** Resolves with the names of the test files, such as "plugins/dns/cases". */
-async function chooseTests(sources, filters = []) {
-  const jobs = chooseJobs(filesEndingWith(".test.ts"), {
-    tier: "default",
-    filters,
-    runtime: "node",
-    shard: { index: 1, count: 1 },
-  });
-  const names = jobs.flatMap(({ tests = [] }) => tests);
-  if (filters.length > 0) return names;
-  const bundles = await bundleTests(
-    names.map((name) => ({ name, tests: [name] })),
-    join(folder, "imports"),
-  );
-  return names.filter((name) => sources.some((source) => bundles.get(name).imports.has(source)));
-}
+/** The folder of a target's unit tests. */
+const testFolderOf = (target) => `tests/${target.replace(/\/[^/]+\.tsx?$/, "")}/`;
 
 function strykerOptions({ mutants, tests, concurrency, reportPath }) {
   return {
@@ -95,6 +81,8 @@ function strykerOptions({ mutants, tests, concurrency, reportPath }) {
     tempDirName: ".build/mutation/sandboxes",
     cleanTempDir: "always",
     disableTypeChecks: false,
+    // Stryker would rewrite this file with a JavaScript API that TypeScript 7 does not have.
+    tsconfigFile: "none",
     reporters: ["progress", "html"],
     htmlReporter: { fileName: `${reportPath}.html` },
     warnings: false,
@@ -129,7 +117,9 @@ async function main() {
   }
   const mutants = takeSample(candidates, { size: options.sample, seed });
   if (mutants.length === 0) return console.log(`${target} has no mutant to test.`);
-  const tests = await chooseTests(sources, options.tests ?? areas[target]?.tests);
+  const filters = options.tests ?? areas[target]?.tests ?? [testFolderOf(target)];
+  const candidateTests = listTests().filter((test) => options.tests !== undefined || !test.includes("/slow/"));
+  const tests = chooseJobs(candidateTests, { tier: "default", filters, runtime: "node" }).flatMap(({ tests }) => tests);
   console.log(`Testing ${mutants.length} of ${all.length} mutants with ${tests.length} test files.`);
 
   const { Stryker } = await load("core");

@@ -1,13 +1,14 @@
-// Stryker's test runner for our bundles of node:test files. It runs in Stryker's copy of the clone.
+// Stryker's test runner for node:test files. It runs in Stryker's copy of the clone.
 //
 // The ID of a test is the JSON of `{ file, name, millis }`. The name "" stands for the whole file,
 // which covers the code that runs outside of its tests, as in a `before` hook.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { commandOf } from "../testing/commands.mjs";
-import { runJob, stopAllJobs } from "../testing/job.mjs";
-import { schedule } from "../testing/schedule.mjs";
+import { environmentOf } from "../testing/commands.ts";
+import { needsProgram } from "../testing/files.ts";
+import { runJob, stopAllJobs } from "../testing/job.ts";
+import { schedule } from "../testing/schedule.ts";
 
 /** The time of a test without a mutant gives the time after which it counts as hanging. */
 const timeoutMillisOf = (millis) => 3 * millis + 5000;
@@ -15,7 +16,7 @@ const timeoutMillisOf = (millis) => 3 * millis + 5000;
 const startMillisMax = 15_000;
 
 /** Stryker loads this module before it enters its copy, so a path must be resolved late. */
-const outputPath = (name = "") => resolve(".build", "tests", name);
+const outputPath = (name) => resolve(".build", "tests", name);
 const totalMillis = (tests) => tests.reduce((sum, { millis }) => sum + millis, 0);
 const logPathOf = (file) => outputPath(`${file}.jsonl`);
 const timeoutsPathOf = (file) => outputPath(`${file}.timeouts.json`);
@@ -28,16 +29,12 @@ const readLog = (file) =>
 const dryRunTimeoutSeconds = 600;
 
 /** Runs a test file until its first failure. */
-async function runFile(file, { flags = [], env, timeoutSeconds = dryRunTimeoutSeconds }) {
-  const job = await commandOf({
-    runtime: "node",
-    runner: "node",
-    env: { TEST_TIER: process.env.TEST_TIER ?? "default", NODE_COMPILE_CACHE: outputPath("cache"), ...env },
-  });
+function runFile(file, { flags = [], env, timeoutSeconds = dryRunTimeoutSeconds }) {
+  const ownEnv = { TEST_TIER: process.env.TEST_TIER ?? "default", NODE_COMPILE_CACHE: outputPath("cache"), ...env };
   const hooks = pathToFileURL(join(import.meta.dirname, "hooks.mjs"));
   const ownFlags = ["--single-threaded-gc", "--import", hooks.href, `--test-reporter=${hooks.href}`];
-  const command = [process.execPath, ...ownFlags, ...flags, outputPath(`${file}.test.mjs`)];
-  return runJob({ command, env: job.env, timeoutSeconds });
+  const command = [process.execPath, ...ownFlags, ...flags, `tests/${file}.test.ts`];
+  return runJob({ command, env: environmentOf({ runtime: "node", env: ownEnv }), timeoutSeconds });
 }
 
 /** Runs some tests of one file, with a mutant or without. */
@@ -54,37 +51,26 @@ function runTests(tests, mutantId = "") {
 }
 
 /**
- * Stryker prints `(a as number) < b` without the parentheses, and esbuild then takes `<` for the
+ * Stryker prints `(a as number) < b` without the parentheses, and a parser then takes `<` for the
  * start of type arguments. The cast has no effect at run time, so it can go.
  */
 function removeCastsBeforeLessThan(sources) {
   for (const source of sources) writeFileSync(source, readFileSync(source, "utf8").replace(/ as \w+(?= <=? )/g, ""));
 }
 
-async function build(files) {
-  const load = (path) => import(pathToFileURL(resolve("scripts", path)));
-  const [{ bundleTests, needsProgram }, { prepareProgram }] = await Promise.all(
-    ["testing/bundle.mjs", "setup/program.mjs"].map(load),
-  );
-  mkdirSync(outputPath(), { recursive: true });
-  const bundles = await bundleTests(
-    files.map((name) => ({ name, tests: [name] })),
-    outputPath(),
-  );
-  if ([...bundles.values()].some(({ imports }) => needsProgram(imports))) await prepareProgram("node");
-}
-
 /** Runs all tests without a mutant, and finds those that reach each mutant. */
 async function dryRun({ files, sources }) {
   removeCastsBeforeLessThan(sources);
-  await build(files);
+  // The scripts of the copy build the program in the copy.
+  if (needsProgram(files)) await (await import(pathToFileURL(resolve("scripts/setup/program.mjs")))).prepareProgram("node");
   const tests = [];
   const perTest = {};
   await schedule(files, async (file) => {
+    mkdirSync(dirname(logPathOf(file)), { recursive: true });
     writeFileSync(logPathOf(file), "");
     const env = {
       MUTATION_LOG: logPathOf(file),
-      NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, "coverage.cjs"))}`,
+      NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ""} --require ${JSON.stringify(join(import.meta.dirname, "coverage.cjs"))}`,
     };
     const { status, output, seconds } = await runFile(file, { env });
     const log = readLog(file);

@@ -39,7 +39,7 @@ export function itExceptOn(
   const reason = platform === "win32" || platform === "darwin" ? reasons[platform] : undefined;
   if (reason === undefined) itWithCleanup(name, body);
   else {
-    // scripts/testing/commands.mjs counts these lines.
+    // scripts/testing/commands.ts counts these lines.
     console.log(`NOT APPLICABLE: ${name}: ${reason}`);
     it(name, { skip: reason }, () => {});
   }

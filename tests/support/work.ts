@@ -18,9 +18,12 @@ import { fc } from "./property.ts";
 
 const session = new Session();
 session.connect();
-await session.post("Profiler.enable");
-// V8 counts blocks only in functions that are first called, and so compiled, after this.
-await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: true });
+// V8 counts blocks only in functions that are first called, and so compiled, after this. Both calls
+// come before the `await`, because other modules are evaluated while this one waits.
+await Promise.all([
+  session.post("Profiler.enable"),
+  session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: true }),
+]);
 
 /** Copying so many bytes into new memory takes about as long as a block. */
 const copiedBytesPerBlock = 16;

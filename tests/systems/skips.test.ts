@@ -19,9 +19,9 @@ it("CI=true allows and counts the skips of itExceptOn, and allows no other besid
   symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"));
   const imports = 'import { assert, describe, it, itExceptOn } from "../support/harness.ts";';
   for (const [name, code] of Object.entries(files))
-    writeFileSync(join(cwd, `tests/core/planted-${name}.test.ts`), imports + code);
-  const { stdout } = await run("npm", ["test", "--", "core/planted-"], { cwd, env: { CI: "true" } });
-  const verdicts = [...stdout.matchAll(/ s {2}(\w+) +core\/planted-(\w+)/g)].map(([, verdict, name]) => [name, verdict]);
+    writeFileSync(join(cwd, `tests/simulations/planted-${name}.test.ts`), imports + code);
+  const { stdout } = await run("npm", ["test", "--", "simulations/planted-"], { cwd, env: { CI: "true" } });
+  const verdicts = [...stdout.matchAll(/ s {2}(\w+) +simulations\/planted-(\w+)/g)].map(([, verdict, name]) => [name, verdict]);
   assert.deepEqual(Object.fromEntries(verdicts), { linux: "failed", mac: "passed", test: "failed", suite: "failed" });
   assert.match(stdout, /NOT APPLICABLE: a: no reason/);
   assert.match(stdout, /\n1 passed, 3 failed, 5 skipped\n$/);

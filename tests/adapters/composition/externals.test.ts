@@ -3,7 +3,7 @@ import { mkdirSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import { createResolver } from "../../../adapters/composition/build/externals.ts";
 import { assert, it } from "../../support/harness.ts";
-import { temporaryFolder } from "../../support/program.ts";
+import { temporaryFolder } from "../../support/system.ts";
 
 const importer = "/$bunfs/root/consul";
 

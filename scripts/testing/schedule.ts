@@ -14,29 +14,33 @@ const idleShareMin = 0.2;
  * core. Many tests wait for a protocol's timers, so further jobs start while the machine is idle. A
  * job with `runsAlone` has no other beside it.
  */
-export async function schedule(jobs, run) {
-  const running = new Set();
+export async function schedule<Job extends { readonly runsAlone?: boolean }>(
+  jobs: readonly Job[],
+  run: (job: Job) => Promise<void>,
+): Promise<void> {
+  const running = new Set<Promise<undefined>>();
   for (const job of jobs.filter(({ runsAlone }) => !runsAlone)) {
     while (running.size >= cores) {
       const idleShare = await Promise.race([sampleIdleShare(), ...running]);
-      if (idleShare >= idleShareMin && running.size < jobsMax) break;
+      if (idleShare !== undefined && idleShare >= idleShareMin && running.size < jobsMax) break;
     }
-    const ended = run(job).then(() => void running.delete(ended));
+    const ended: Promise<undefined> = run(job).then(() => void running.delete(ended));
     running.add(ended);
   }
   await Promise.all(running);
   for (const job of jobs.filter(({ runsAlone }) => runsAlone)) await run(job);
 }
 
-async function sampleIdleShare() {
+async function sampleIdleShare(): Promise<number> {
   const before = cpuTimes();
   await setTimeout(sampleMillis);
   const after = cpuTimes();
   return (after.idle - before.idle) / (after.total - before.total);
 }
 
-function cpuTimes() {
-  const sum = (numbers) => numbers.reduce((left, right) => left + right, 0);
+/** The time of programs that run with `nice` counts as idle, because they give way to a job. */
+function cpuTimes(): { idle: number; total: number } {
+  const sum = (numbers: number[]) => numbers.reduce((left, right) => left + right, 0);
   const times = cpus().map(({ times }) => times);
-  return { idle: sum(times.map(({ idle }) => idle)), total: sum(times.flatMap(Object.values)) };
+  return { idle: sum(times.map(({ idle, nice }) => idle + nice)), total: sum(times.flatMap(Object.values)) };
 }

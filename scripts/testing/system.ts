@@ -1,12 +1,6 @@
 // Installs the programs that --ci, --all and --long need beyond npm's packages.
 import { spawnSync } from "node:child_process";
-import { run } from "../setup/process.mjs";
 import { runtimeNames, runtimePath } from "../setup/runtimes.mjs";
-
-export async function runtimeVersions() {
-  const programs = await Promise.all(runtimeNames.map(runtimePath));
-  return programs.map((program) => run(program, ["--version"])).join("");
-}
 
 const ofAll = ["consul", "go-client", "promtool", "minio"];
 /** The scripts in scripts/peers that each tier needs, besides `programs`. */
@@ -17,7 +11,7 @@ const peerScripts = {
 };
 
 /** Each script says what it is about to install. If one fails, its tests are skipped. */
-export async function installSystemPrograms(tier) {
+export async function installSystemPrograms(tier: keyof typeof peerScripts): Promise<void> {
   for (const name of runtimeNames) await runtimePath(name);
   for (const script of [`programs --${tier}`, ...peerScripts[tier]])
     if (spawnSync(`scripts/peers/${script}`, { shell: true, stdio: ["ignore", "ignore", "inherit"] }).status !== 0)

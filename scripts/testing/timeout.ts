@@ -8,7 +8,7 @@ const pollMillis = 500;
  * for `timeoutSeconds`. That also covers hooks, and a process that does not exit after its tests.
  * Returns a function that stops watching, and removes the file.
  */
-export function watchProgress(log, timeoutSeconds, onTimeout) {
+export function watchProgress(log: string, timeoutSeconds: number, onTimeout: (message: string) => void): () => void {
   writeFileSync(log, "");
   let lastSize = 0;
   let lastProgressAt = performance.now();
@@ -29,10 +29,10 @@ export function watchProgress(log, timeoutSeconds, onTimeout) {
   };
 }
 
-function describePosition(log) {
+function describePosition(log: string): string {
   const lines = readFileSync(log, "utf8").split("\n").slice(0, -1);
-  const running = [];
-  let lastEnded;
+  const running: string[] = [];
+  let lastEnded: string | undefined;
   for (const { event, name } of lines.map((line) => JSON.parse(line))) {
     if (event === "start") running.push(name);
     else if (running.includes(name)) lastEnded = running.splice(running.lastIndexOf(name), 1)[0];
