@@ -627,8 +627,6 @@ export class Catalog {
   }
 }
 
-export type { Query };
-
 /**
  * {@link RowLookup} over the tables of a catalog.
  *
