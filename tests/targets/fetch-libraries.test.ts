@@ -96,7 +96,7 @@ const libraries: Record<string, (exports: Awaited<ReturnType<typeof load>>) => P
     const { data } = await axios.post(echo, json, { adapter: "fetch", env: { fetch } });
     return (await axios.post(echo, data, { httpAgent: agent, proxy: false })).data;
   },
-  got: ({ got }) => got.post(echo, { json, agent: { http: agent } }).json(),
+  got: ({ default: got }) => got.post(echo, { json, agent: { http: agent } }).json(),
   superagent: async ({ default: superagent }) => (await superagent.post(echo).agent(agent).send(json)).body,
   "node-fetch": async ({ default: nodeFetch }) => (await nodeFetch(echo, { ...post, agent })).json(),
   async "socket.io-client"({ io }) {

@@ -9,10 +9,14 @@ const modules = toolModules("opentelemetry");
 
 const program = `
 const { subscribe } = require("node:diagnostics_channel");
-const { trace } = require("@opentelemetry/api");
-const { NodeTracerProvider } = require("@opentelemetry/sdk-trace-node");
+const { context, propagation, trace } = require("@opentelemetry/api");
+const { AsyncLocalStorageContextManager } = require("@opentelemetry/context-async-hooks");
+const { W3CTraceContextPropagator } = require("@opentelemetry/core");
+const { TracerProvider } = require("@opentelemetry/sdk-trace");
 const spans = [];
-new NodeTracerProvider({ spanProcessors: [{ onStart: (span) => spans.push(span), onEnd() {} }] }).register();
+trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors: [{ onStart: (span) => spans.push(span), onEnd() {} }] }));
+context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
+propagation.setGlobalPropagator(new W3CTraceContextPropagator());
 new (require("@opentelemetry/instrumentation-http").HttpInstrumentation)();
 new (require("@opentelemetry/instrumentation-undici").UndiciInstrumentation)();
 require("node:http");
