@@ -7,7 +7,7 @@ import { type Bytes, text } from "../../core/base/bytes.ts";
 import type { Cancel } from "../../core/base/types/cancel.ts";
 import { linkedAbortController } from "./waiting.ts";
 
-export interface AgentRequest {
+interface AgentRequest {
   readonly method: string;
   readonly url: URL;
   /** Printable ASCII. If it is empty, none is sent. */
