@@ -4,7 +4,7 @@ import { runtimeNames } from "../setup/runtimes.mjs";
 
 /** Each tier includes those before it. */
 const tiers = ["default", "all", "long"] as const;
-export type Tier = (typeof tiers)[number];
+type Tier = (typeof tiers)[number];
 
 /**
  * `tier` is the first tier that runs a folder's files, on the calling runtime. `everywhere` is the
@@ -142,7 +142,7 @@ export interface Job {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-export interface Choice {
+interface Choice {
   readonly tier: Tier | "ci";
   /** Parts of paths. With the default tier, they choose files of any tier. */
   readonly filters: readonly string[];
@@ -178,7 +178,7 @@ const topFolderOf = (test: string) => test.split("/")[0] as string;
 const onlyRuntimeOf = (test: string) => (onlyOnNode.test(test) ? "node" : onlyOnDeno.test(test) ? "deno" : undefined);
 
 /** The first tier that runs a file. */
-export function tierOf(test: string): Tier {
+function tierOf(test: string): Tier {
   const folder = folders[topFolderOf(test)];
   if (folder === undefined) throw new Error(`tests/${test}.test.ts is in no tier; add its folder to scripts/testing/tiers.ts`);
   const subfolder = test

@@ -17,7 +17,10 @@ describe("the list of restrictions", () => {
 
   // `scripts/check style` verifies that the files exist.
   it("`npm test` runs every test file that the list of restrictions cites", async () => {
-    const { tierOf } = await import(pathToFileURL(join(root, "scripts/testing/tiers.ts")).href);
-    for (const test of testsCitedIn(page)) assert.equal(tierOf(test), "default", test);
+    const { chooseJobs } = await import(pathToFileURL(join(root, "scripts/testing/tiers.ts")).href);
+    const cited = [...new Set(testsCitedIn(page))];
+    const options = { tier: "default", filters: [], runtime: "node" };
+    const jobs: readonly { readonly tests: readonly string[] }[] = chooseJobs(cited, options);
+    assert.deepEqual(jobs.flatMap(({ tests }) => tests).sort(), cited.sort());
   });
 });
