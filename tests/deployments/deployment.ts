@@ -53,9 +53,13 @@ export interface Deployment extends Target {
   createUser(test: Cleanup, rules: string): Promise<RestrictedUser>;
 }
 
+export function hasConsul18Servers({ servers }: Target): boolean {
+  return servers === "consul" && versionOf(findNewestConsul()) === "1.8";
+}
+
 /** False without ACLs, and for Consul before 1.11, which does not say that it has left out rows. */
-export function marksHiddenRows({ hasAcls, servers }: Target): boolean {
-  return hasAcls && (servers !== "consul" || versionOf(findNewestConsul()) !== "1.8");
+export function marksHiddenRows(target: Target): boolean {
+  return target.hasAcls && !hasConsul18Servers(target);
 }
 
 /** All tests share the deployment, so each one needs its own names for keys and services. */

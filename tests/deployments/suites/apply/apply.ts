@@ -1,7 +1,7 @@
 /** `consul apply`. The tests of this folder use fixed names, which no other suite has. */
 import { checkLifecycle, checkRenames } from "../../../support/apply.ts";
 import { it } from "../../../support/harness.ts";
-import type { Deployment } from "../../deployment.ts";
+import { type Deployment, hasConsul18Servers } from "../../deployment.ts";
 import { describeAclRecords } from "./acl-records.ts";
 import { commandsOf } from "./commands.ts";
 import { describeDatacenters } from "./datacenters.ts";
@@ -10,11 +10,13 @@ import { describeKeys } from "./keys.ts";
 import { describeRuns } from "./runs.ts";
 
 export function describeApply(deployment: Deployment): void {
-  const { address, adminToken, hasAcls, servers, primaryDatacenter } = deployment;
+  const { address, agent, adminToken, hasAcls, servers, primaryDatacenter } = deployment;
 
   if (hasAcls) {
+    // Consul 1.8 cannot delete a config entry with `cas`, so our client agent refuses that.
+    const canPrune = agent === "consul" || !hasConsul18Servers(deployment);
     // A dump in a secondary datacenter reads replicas, which lag behind.
-    if (primaryDatacenter === undefined)
+    if (canPrune && primaryDatacenter === undefined)
       it("apply creates, updates, dumps and prunes every kind, and a second run changes nothing", () =>
         checkLifecycle(commandsOf(deployment).consul));
 
