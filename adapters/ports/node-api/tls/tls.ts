@@ -1,5 +1,6 @@
 import type { Duplex } from "node:stream";
 import type { TLSSocket } from "node:tls";
+import { emptyBytes } from "../../../../core/base/bytes.ts";
 import { AgentError, closedLocallyError } from "../../../../core/base/errors/errors.ts";
 import type { EpochMillis, Millis } from "../../../../core/base/types/ids.ts";
 import { type Clock, pauseAwareClock } from "../../../../core/ports/clock.ts";
@@ -107,6 +108,7 @@ export async function handshake(
     if (stream.onPlaintext !== undefined) socket.on("data", (chunk: Uint8Array) => stream.onPlaintext?.(chunk.length));
     socket.once("close", () => dependencies.destroy());
     if (options.endsWithoutAlert) endWithoutAlert(socket, dependencies);
+    else if ("Deno" in globalThis) finishWithStream(socket, dependencies, stream);
     demandSuite(socket, options);
     const peer = await verifiedPeer(clock, socket, options, trusted);
     const rejectReason = options.verifyPeer ? options.rejectReason?.(peer) : undefined;
@@ -236,4 +238,26 @@ function duplexOver(stream: ByteStream, above: () => TLSSocket | undefined): Dup
 /** Lets `socket.end()` end the transport's writing side, without TLS's closing alert. */
 function endWithoutAlert(socket: TLSSocket, dependencies: Duplex): void {
   socket._final = (done) => void dependencies.end(done);
+}
+
+/**
+ * Lets `socket.end()` finish only when `stream` has taken everything. Deno finishes earlier, and
+ * closing the socket would then discard the last bytes.
+ */
+function finishWithStream(socket: TLSSocket, duplex: Duplex, stream: ByteStream): void {
+  async function flush(): Promise<void> {
+    // Deno hands over each piece only after the one before has been written.
+    do await new Promise((resolve) => duplex.write(emptyBytes, () => setImmediate(resolve)));
+    while (duplex.writableLength > 0 && !duplex.destroyed);
+
+    // A peer on Deno cannot write after the end of the stream, so that waits for the peer's end.
+    if (socket.readableEnded) await stream.closeWrite();
+  }
+
+  const sendAlert = socket._final.bind(socket);
+  socket._final = (done) =>
+    sendAlert((error) => {
+      if (error) done(error);
+      else flush().then(() => done(), done);
+    });
 }
