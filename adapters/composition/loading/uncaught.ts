@@ -52,8 +52,7 @@ export function catchUncaught(runtime: Runtime): UncaughtErrors {
     const origin = originOf(error, plugins, (file) => isAgentFile(file, thisFile));
     switch (origin.kind) {
       case "agent":
-        console.error((error as Error).stack);
-        process.exit(1);
+        crash(error as Error);
         break;
       case "plugin":
         blame(origin.suspects, error);
@@ -172,4 +171,9 @@ export function stackFilesOf(error: unknown): readonly string[] {
   } catch {
     return []; // a plugin may throw any value
   }
+}
+
+function crash(error: Error): void {
+  console.error(error.stack);
+  process.exit(1);
 }
