@@ -12,7 +12,7 @@ interface AgentRequest {
   readonly url: URL;
   /** Printable ASCII. If it is empty, none is sent. */
   readonly token: string;
-  readonly body: BodyInit | null;
+  readonly body: NonNullable<RequestInit["body"]> | null;
   /** Also aborts when the response has been read. */
   readonly cancel: Cancel;
 }
