@@ -173,6 +173,21 @@ describe("the end of a token", needsChromium, () => {
       }
     }));
 
+  it("a user who goes on without a token right after a sign-out is not led to the sign-in page again", () =>
+    agent.visitWith(managementSecret, "services", {}, async (page) => {
+      await sees(page, "payroll");
+      const responding = Promise.withResolvers<void>();
+      await page.route(/\/v1\//, (route) => responding.promise.then(() => route.continue()));
+      await goTo(page, "Sign out");
+      await button(page, "Go on without it").click();
+      await titled(page, "Overview");
+
+      responding.resolve();
+      const offersSignIn = page.getByRole("main").getByRole("link", { name: "Sign in" }).or(page.locator(".gate"));
+      await offersSignIn.first().waitFor();
+      assert.match(await page.title(), /^Overview/);
+    }));
+
   it("a search of the tokens keeps a secret that is no UUID out of the address", async () => {
     const auditor = await agent.tokenWith('acl = "read"');
     await agent.visitWith(auditor.SecretID, "access", {}, async (page) => {

@@ -93,7 +93,9 @@ function useSignInWhenLockedOut(): void {
   const { data, error } = useCatalog();
   const lockedOut = isTokenRejected.value && settings.token.value === "" && (data?.nodes.length === 0 || error?.status === 403);
   useLayoutEffect(() => {
-    if (lockedOut && route.value.page !== "sign-in") navigate(href(["sign-in"]));
+    // The end of a token has already led there, and the user may have moved on since.
+    const wasLedThere = tokenEnd.peek() !== undefined;
+    if (lockedOut && !wasLedThere && route.value.page !== "sign-in") navigate(href(["sign-in"]));
   }, [lockedOut]);
 }
 
