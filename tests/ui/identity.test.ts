@@ -183,8 +183,7 @@ describe("the end of a token", needsChromium, () => {
       await titled(page, "Overview");
 
       responding.resolve();
-      const offersSignIn = page.getByRole("main").getByRole("link", { name: "Sign in" }).or(page.locator(".gate"));
-      await offersSignIn.first().waitFor();
+      await sees(page, /Your token may not read services and nodes|This datacenter asks for a token/);
       assert.match(await page.title(), /^Overview/);
     }));
 
