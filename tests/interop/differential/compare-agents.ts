@@ -16,13 +16,23 @@ interface Comparison {
   readonly flags: readonly string[];
   /** Matches the parts of each answer that are not compared. */
   readonly ignored?: RegExp;
+  /** Matches each run of lines that Consul prints in a random order. */
+  readonly unordered?: RegExp;
 }
 
 /** Declares a test for each group of cases. The result gives later tests the two agents. */
-export function compareAgents({ consul, cases, flags, ignored = /^$/ }: Comparison): () => readonly RunningAgent[] {
+export function compareAgents({
+  consul,
+  cases,
+  flags,
+  ignored = /^$/,
+  unordered = /^$/,
+}: Comparison): () => readonly RunningAgent[] {
   let theirs: Side;
   let ours: Side;
   let diff: ResponseDiff;
+  const comparable = (answer: string) =>
+    answer.replace(ignored, "").replace(unordered, (lines) => lines.split("\n").sort().join("\n"));
 
   before(async () => {
     const start = async (command: string) => {
@@ -42,7 +52,7 @@ export function compareAgents({ consul, cases, flags, ignored = /^$/ }: Comparis
       const flaws: string[] = [];
       for (const step of steps) {
         const [left, right] = await Promise.all([theirs.runStep(step), ours.runStep(step)]);
-        const flaw = diff.flaw(step, left.replace(ignored, ""), right.replace(ignored, ""));
+        const flaw = diff.flaw(step, comparable(left), comparable(right));
         if (flaw !== undefined) flaws.push(flaw);
       }
       assert.ok(flaws.length === 0, `\n${flaws.join("\n")}`);

@@ -15,5 +15,7 @@ describe("commands compared with a recent Consul", { skip: "missing" in found &&
     cases: "recent-consul/commands.txt",
     flags: [`-hcl=${acl}`, "-hcl=ports { grpc_tls = -1 }"],
     ignored: /--- stderr\n[\s\S]*|(?<=Hash: +)\w+|(?<=(?:Create|Modify) Index: +|snapshot to index )\d+/g,
+    // Consul takes the identities of a token or role from a map.
+    unordered: /^ +\S+ \(Datacenters?: .*\)(?:\n +\S+ \(Datacenters?: .*\))+/gm,
   });
 });
