@@ -13,8 +13,10 @@ import { waitFor, waitLimit } from "../support/wait-limit.ts";
 function countRequests() {
   const requests = {
     open: 0,
+    hasBlocked: false,
     fetch(url: string, init: RequestInit) {
       requests.open++;
+      requests.hasBlocked ||= url.includes("index=");
       return fetch(url, init).finally(() => requests.open--);
     },
   };
@@ -134,7 +136,12 @@ describe("consul.fetch", () => {
     using site = createSite(own.url!, { idleTimeout: 1, fetch: requests.fetch });
     await site.start("lasting", "lasting");
     assert.equal(await site.said("http://lasting/"), "lasting");
-    for (const isDone of [() => requests.open > 0, () => requests.open === 0]) await waitFor(async () => isDone(), Boolean);
+    // On a busy machine, a watch can end before the call that has started it returns.
+    await waitFor(
+      () => site.said("http://lasting/"),
+      () => requests.hasBlocked,
+    );
+    await waitFor(async () => requests.open === 0, Boolean);
     await own.stop();
     assert.equal(await site.said("http://lasting/"), "lasting");
     assert.equal(await codeOf(site.said("http://never-seen/")), "unavailable");
