@@ -69,7 +69,7 @@ describe("`consul acl` compared with Consul's CLI", { skip: "missing" in peer &&
   let agent: RunningAgent;
   before(async () => {
     const hcl = 'acl { enabled = true tokens { master = "root" } } ports { grpc = -1 } disable_update_check = true';
-    agent = await RunningAgent.start({ command: real, args: ["-dev", `-hcl=${hcl}`], env: { TZ: "UTC" } });
+    agent = await RunningAgent.start({ command: real, args: ["-dev", "-grpc-port=-1", `-hcl=${hcl}`], env: { TZ: "UTC" } });
     await waitFor(
       () => agent.request("GET", "/v1/acl/tokens?token=root"),
       ({ body }) => body.includes("Anonymous"),

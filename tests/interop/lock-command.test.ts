@@ -12,7 +12,7 @@ const real = "path" in found ? found.path : "";
 describe("`consul lock` competing with Consul's CLI", { skip: "missing" in found && found.missing, concurrency: 3 }, () => {
   let agent: RunningAgent;
   before(async () => {
-    agent = await RunningAgent.start({ command: real, args: ["-dev"], ready: /Synced node info/ });
+    agent = await RunningAgent.start({ command: real, args: ["-dev", "-grpc-port=-1"], ready: /Synced node info/ });
     await until<unknown[]>(agent, "/v1/health/state/passing", (checks) => checks.length > 0);
   });
   after(() => agent?.stop());

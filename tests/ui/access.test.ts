@@ -36,7 +36,10 @@ describe("a real Consul with ACLs", "missing" in peer ? { skip: peer.missing } :
     assert.ok("path" in peer);
     const hcl =
       'acl { enabled = true default_policy = "deny" tokens { master = "root" agent = "root" } } ports { grpc = -1 } disable_update_check = true';
-    agent = await RunningAgent.start({ command: peer.path, args: ["-dev", "-node=real", "-datacenter=fra1", `-hcl=${hcl}`] });
+    agent = await RunningAgent.start({
+      command: peer.path,
+      args: ["-dev", "-grpc-port=-1", "-node=real", "-datacenter=fra1", `-hcl=${hcl}`],
+    });
     await send("PUT", "acl/policy", JSON.stringify({ Name: "night", Rules }));
     await send(
       "PUT",
