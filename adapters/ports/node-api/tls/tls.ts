@@ -250,7 +250,8 @@ function finishWithStream(socket: TLSSocket, duplex: Duplex, stream: ByteStream)
     do await new Promise((resolve) => duplex.write(emptyBytes, () => setImmediate(resolve)));
     while (duplex.writableLength > 0 && !duplex.destroyed);
 
-    // A peer on Deno cannot write after the end of the stream, so that waits for the peer's end.
+    // A peer on Deno stops sending when it sees the end of the TCP stream. So the stream is only
+    // closed here if the peer has already finished.
     if (socket.readableEnded) await stream.closeWrite();
   }
 

@@ -93,7 +93,7 @@ function useSignInWhenLockedOut(): void {
   const { data, error } = useCatalog();
   const lockedOut = isTokenRejected.value && settings.token.value === "" && (data?.nodes.length === 0 || error?.status === 403);
   useLayoutEffect(() => {
-    // The end of a token has already led there, and the user may have moved on since.
+    // If the token has ended, the sign-in page was already shown, and the user may have left it.
     const wasLedThere = tokenEnd.peek() !== undefined;
     if (lockedOut && !wasLedThere && route.value.page !== "sign-in") navigate(href(["sign-in"]));
   }, [lockedOut]);
