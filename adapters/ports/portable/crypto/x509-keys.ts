@@ -1,7 +1,7 @@
 /** Converts keys between WebCrypto, which knows only PKCS #8, and the usual PEM forms. */
 import { ECParameters, ECPrivateKey, id_ecPublicKey, id_secp256r1, id_secp384r1, id_secp521r1 } from "@peculiar/asn1-ecc";
 import { PrivateKey, PrivateKeyInfo } from "@peculiar/asn1-pkcs8";
-import { AsnConvert } from "@peculiar/asn1-schema";
+import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
 import { AlgorithmIdentifier } from "@peculiar/asn1-x509";
 import { PemConverter, PublicKey } from "@peculiar/x509";
 import { fromBase64 } from "../../../../core/base/bytes.ts";
@@ -18,18 +18,43 @@ const rsa = { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" };
 const derSequence = 0x30;
 const keyBlocks = ["PRIVATE KEY", "EC PRIVATE KEY", "RSA PRIVATE KEY"];
 
+/** A new key often signs a request next, and importing it again would cost more than creating it. */
+const createdKeys = new WeakMap<KeyPair, SigningKey>();
+
 export async function createKeys({ type, bits }: KeyKind = { type: "ec", bits: 256 }): Promise<KeyPair> {
-  const algorithm =
-    type === "rsa"
-      ? { ...rsa, modulusLength: bits, publicExponent: Uint8Array.of(1, 0, 1) }
-      : { name: "ECDSA", namedCurve: `P-${bits}` };
-  const keys = await crypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
-  const publicKey = toPem("PUBLIC KEY", await crypto.subtle.exportKey("spki", keys.publicKey));
-  const wrapped = AsnConvert.parse(await crypto.subtle.exportKey("pkcs8", keys.privateKey), PrivateKeyInfo);
-  if (type === "rsa") return { privateKey: toPem("RSA PRIVATE KEY", wrapped.privateKey.buffer), publicKey };
-  const bare = AsnConvert.parse(wrapped.privateKey.buffer, ECPrivateKey);
-  bare.parameters = curveOf(wrapped);
-  return { privateKey: toPem("EC PRIVATE KEY", AsnConvert.serialize(bare)), publicKey };
+  const namedCurve = `P-${bits}`;
+  const parameters =
+    type === "rsa" ? { ...rsa, modulusLength: bits, publicExponent: Uint8Array.of(1, 0, 1) } : { name: "ECDSA", namedCurve };
+  const keys = await crypto.subtle.generateKey(parameters, true, ["sign", "verify"]);
+  const pair = {
+    privateKey: await (type === "rsa" ? exportRsaKey(keys) : exportEcKey(keys, namedCurve)),
+    publicKey: toPem("PUBLIC KEY", await crypto.subtle.exportKey("spki", keys.publicKey)),
+  };
+  createdKeys.set(pair, { algorithm: algorithmOf({ algorithm: parameters }), privateKey: keys.privateKey });
+  return pair;
+}
+
+async function exportRsaKey({ privateKey }: CryptoKeyPair): Promise<string> {
+  const wrapped = AsnConvert.parse(await crypto.subtle.exportKey("pkcs8", privateKey), PrivateKeyInfo);
+  return toPem("RSA PRIVATE KEY", wrapped.privateKey.buffer);
+}
+
+async function exportEcKey({ privateKey, publicKey }: CryptoKeyPair, curve: string): Promise<string> {
+  const { d = "" } = await crypto.subtle.exportKey("jwk", privateKey);
+  const key = new ECPrivateKey({
+    privateKey: new OctetString(Uint8Array.fromBase64(d, { alphabet: "base64url" })),
+    parameters: new ECParameters({ namedCurve: Object.keys(curveOfId).find((id) => curveOfId[id] === curve) as string }),
+    publicKey: await crypto.subtle.exportKey("raw", publicKey),
+  });
+  return toPem("EC PRIVATE KEY", AsnConvert.serialize(key));
+}
+
+export async function signingKeyOf(keys: KeyPair): Promise<SigningKey> {
+  return createdKeys.get(keys) ?? importSigningKey(keys.privateKey, new PublicKey(publicKeyDer(keys.publicKey)));
+}
+
+export function publicKeyDer(pem: string): ArrayBuffer {
+  return firstPemBlock(pem, ["PUBLIC KEY"]).rawData;
 }
 
 /** WebCrypto gives the public half of a key only as a part of its JSON form. */
@@ -88,7 +113,7 @@ export async function isKeyPair({ algorithm, privateKey }: SigningKey, publicKey
 }
 
 /** Returns how a key signs. Throws if the key is weak or of an unknown kind. */
-export function algorithmOf(key: PublicKey): { name: string; hash: string; namedCurve?: string } {
+export function algorithmOf(key: Pick<PublicKey, "algorithm">): { name: string; hash: string; namedCurve?: string } {
   const { name, namedCurve = "", modulusLength = 0 } = key.algorithm as Partial<EcKeyAlgorithm & RsaKeyAlgorithm>;
   const hash = hashOfCurve[namedCurve];
   if (name === "ECDSA" && hash !== undefined) return { name, namedCurve, hash };

@@ -1,91 +1,119 @@
 /**
- * Assembles and signs certificates and requests from the library's ASN.1 structures. The generators
- * of @peculiar/x509 encode and parse each part several times, which takes four times as long.
+ * Assembles and signs certificates and requests from parts that are already encoded in DER. The
+ * generators of @peculiar/x509 encode and parse each part several times, at many times the cost.
  */
-import { Attributes, CertificationRequest, CertificationRequestInfo } from "@peculiar/asn1-csr";
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
 import * as asn from "@peculiar/asn1-x509";
 import { AlgorithmProvider, AsnEcSignatureFormatter } from "@peculiar/x509";
+import { BaseBlock, BitString, HexBlock, Integer, ObjectIdentifier, ValueBlock } from "asn1js";
+import { concat } from "../../../../core/base/bytes.ts";
 import type { Validity } from "../../../../core/ports/certificates.ts";
 import { type SigningKey, toPem } from "./x509-keys.ts";
 
-const extensionRequestId = "1.2.840.113549.1.9.14";
+/** The attribute of a request that holds its extensions. */
+export const extensionRequestId = "1.2.840.113549.1.9.14";
 const serialBytes = 16;
+
+export interface Extension {
+  readonly id: string;
+  readonly der: ArrayBuffer;
+}
 
 /** Who a certificate or a request is for. */
 export interface Subject {
-  readonly name: asn.Name;
-  readonly publicKey: asn.SubjectPublicKeyInfo;
-  readonly extensions: readonly asn.Extension[];
+  readonly name: ArrayBuffer;
+  readonly publicKey: ArrayBuffer;
+  readonly extensions: readonly Extension[];
 }
 
 export interface Issuer {
-  readonly name: asn.Name;
+  readonly name: ArrayBuffer;
   readonly key: SigningKey;
-  /** The subject key identifier of the issuer's certificate in hexadecimal, or "". */
-  readonly keyId: string;
+  /** The authority key identifier, if the issuer's certificate has an identifier for its key. */
+  readonly keyId: Extension | undefined;
 }
 
+const EncodedValue = HexBlock(ValueBlock);
+
+function constructed(tagClass: number, tagNumber: number, parts: readonly ArrayBuffer[]): ArrayBuffer {
+  const valueHex = concat(parts.map((part) => new Uint8Array(part)));
+  const parameters = { idBlock: { tagClass, tagNumber, isConstructed: true }, isHexOnly: true, valueHex };
+  return new BaseBlock(parameters, EncodedValue).toBER();
+}
+
+const sequence = (...parts: ArrayBuffer[]): ArrayBuffer => constructed(1, 16, parts);
+const set = (...parts: ArrayBuffer[]): ArrayBuffer => constructed(1, 17, parts);
+const tagged = (tagNumber: number, ...parts: ArrayBuffer[]): ArrayBuffer => constructed(3, tagNumber, parts);
+
+const certificateVersion = tagged(0, new Integer({ value: asn.Version.v3 }).toBER());
+const requestVersion = new Integer({ value: 0 }).toBER();
+const extensionRequest = new ObjectIdentifier({ value: extensionRequestId }).toBER();
+
+/** The structure is TBSCertificate of RFC 5280, section 4.1. */
 export async function signCertificate(
   issuer: Issuer,
   subject: Subject,
   { notBefore, notAfter, serial }: Validity & { readonly serial?: string },
 ): Promise<string> {
-  const signatureAlgorithm = new AlgorithmProvider().toAsnAlgorithm(issuer.key.algorithm);
-  const tbsCertificate = new asn.TBSCertificate({
-    version: asn.Version.v3,
-    serialNumber: encodeSerial(serial),
-    signature: signatureAlgorithm,
-    issuer: issuer.name,
-    validity: new asn.Validity({ notBefore: new Date(notBefore), notAfter: new Date(notAfter) }),
-    subject: subject.name,
-    subjectPublicKeyInfo: subject.publicKey,
-    extensions: new asn.Extensions(withIssuerKeyId(subject.extensions, issuer.keyId)),
-  });
-
-  const signatureValue = await sign(issuer.key, tbsCertificate);
-  const certificate = new asn.Certificate({ tbsCertificate, signatureAlgorithm, signatureValue });
-  return toPem("CERTIFICATE", AsnConvert.serialize(certificate));
+  const content = sequence(
+    certificateVersion,
+    encodeSerial(serial),
+    signatureAlgorithmOf(issuer.key),
+    issuer.name,
+    AsnConvert.serialize(new asn.Validity({ notBefore: new Date(notBefore), notAfter: new Date(notAfter) })),
+    subject.name,
+    subject.publicKey,
+    tagged(3, encodeExtensions(withIssuerKeyId(subject.extensions, issuer.keyId))),
+  );
+  return toPem("CERTIFICATE", await sign(issuer.key, content));
 }
 
+/** The structure is CertificationRequestInfo of RFC 2986, section 4.1. */
 export async function signRequest(key: SigningKey, { name, publicKey, extensions }: Subject): Promise<string> {
-  const attributes = new Attributes();
-  if (extensions.length > 0) {
-    const values = [AsnConvert.serialize(new asn.Extensions([...extensions]))];
-    attributes.push(new asn.Attribute({ type: extensionRequestId, values }));
-  }
-  const certificationRequestInfo = new CertificationRequestInfo({ subject: name, subjectPKInfo: publicKey, attributes });
-
-  const signatureAlgorithm = new AlgorithmProvider().toAsnAlgorithm(key.algorithm);
-  const signature = await sign(key, certificationRequestInfo);
-  const request = new CertificationRequest({ certificationRequestInfo, signatureAlgorithm, signature });
-  return toPem("CERTIFICATE REQUEST", AsnConvert.serialize(request));
+  const attributes = extensions.length === 0 ? [] : [sequence(extensionRequest, set(encodeExtensions(extensions)))];
+  return toPem("CERTIFICATE REQUEST", await sign(key, sequence(requestVersion, name, publicKey, tagged(0, ...attributes))));
 }
 
 /** `value` is one of the library's ASN.1 structures. */
-export function createExtension(extnID: string, value: object, { critical = false } = {}): asn.Extension {
-  return new asn.Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) });
+export function createExtension(extnID: string, value: object, { critical = false } = {}): Extension {
+  return encodeExtension(new asn.Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) }));
 }
 
-async function sign({ algorithm, privateKey }: SigningKey, content: object): Promise<ArrayBuffer> {
-  const signature = await crypto.subtle.sign(algorithm, privateKey, AsnConvert.serialize(content));
+export function encodeExtension(extension: asn.Extension): Extension {
+  return { id: extension.extnID, der: AsnConvert.serialize(extension) };
+}
+
+function encodeExtensions(extensions: readonly Extension[]): ArrayBuffer {
+  return sequence(...extensions.map(({ der }) => der));
+}
+
+/** Returns `content` together with its signature. */
+async function sign(key: SigningKey, content: ArrayBuffer): Promise<ArrayBuffer> {
+  const signature = await crypto.subtle.sign(key.algorithm, key.privateKey, content);
   // X.509 has its own form only for ECDSA signatures.
-  return new AsnEcSignatureFormatter().toAsnSignature(algorithm, signature) ?? signature;
+  const valueHex = new AsnEcSignatureFormatter().toAsnSignature(key.algorithm, signature) ?? signature;
+  return sequence(content, signatureAlgorithmOf(key), new BitString({ valueHex }).toBER());
 }
 
-/** Names the issuer's key after the subject's, if the issuer has an identifier for it. */
-function withIssuerKeyId(extensions: readonly asn.Extension[], keyId: string): asn.Extension[] {
-  const others = extensions.filter(({ extnID }) => extnID !== asn.id_ce_authorityKeyIdentifier);
-  if (keyId === "") return others;
+const signatureAlgorithms = new Map<string, ArrayBuffer>();
 
-  const value = new asn.AuthorityKeyIdentifier({ keyIdentifier: new asn.KeyIdentifier(Uint8Array.fromHex(keyId)) });
-  const at = others.findIndex(({ extnID }) => extnID === asn.id_ce_subjectKeyIdentifier) + 1;
-  return others.toSpliced(at, 0, createExtension(asn.id_ce_authorityKeyIdentifier, value));
+function signatureAlgorithmOf({ algorithm }: SigningKey): ArrayBuffer {
+  const name = `${algorithm.name} ${algorithm.hash}`;
+  const der = signatureAlgorithms.get(name) ?? AsnConvert.serialize(new AlgorithmProvider().toAsnAlgorithm(algorithm));
+  signatureAlgorithms.set(name, der);
+  return der;
+}
+
+/** Names the issuer's key after the subject's. */
+function withIssuerKeyId(extensions: readonly Extension[], keyId: Extension | undefined): Extension[] {
+  const others = extensions.filter(({ id }) => id !== asn.id_ce_authorityKeyIdentifier);
+  if (keyId === undefined) return others;
+  return others.toSpliced(others.findIndex(({ id }) => id === asn.id_ce_subjectKeyIdentifier) + 1, 0, keyId);
 }
 
 /** A DER integer has no leading zeros, except for one that keeps it from being negative. */
 function encodeSerial(serial = crypto.getRandomValues(new Uint8Array(serialBytes)).toHex()): ArrayBuffer {
   const digits = serial.replace(/^(00)+(?=.)/, "");
   const sign = /^[0-7]/.test(digits) ? "" : "00";
-  return Uint8Array.fromHex(sign + digits).buffer;
+  return new Integer({ valueHex: Uint8Array.fromHex(sign + digits) }).toBER();
 }

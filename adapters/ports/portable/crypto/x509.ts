@@ -1,4 +1,5 @@
 /** `Certificates` over @peculiar/x509 and WebCrypto. Extensions stand in Go's order. */
+import { CertificationRequest } from "@peculiar/asn1-csr";
 import { AsnConvert } from "@peculiar/asn1-schema";
 import * as asn from "@peculiar/asn1-x509";
 import * as library from "@peculiar/x509";
@@ -22,9 +23,20 @@ import {
   isKeyPair,
   keyPairFromPrivatePem,
   kindOf,
+  publicKeyDer,
+  signingKeyOf,
   toPem,
 } from "./x509-keys.ts";
-import { createExtension, type Issuer, type Subject, signCertificate, signRequest } from "./x509-signing.ts";
+import {
+  createExtension,
+  type Extension,
+  encodeExtension,
+  extensionRequestId,
+  type Issuer,
+  type Subject,
+  signCertificate,
+  signRequest,
+} from "./x509-signing.ts";
 
 const { digitalSignature, keyEncipherment, keyCertSign, cRLSign } = asn.KeyUsageFlags;
 const critical = { critical: true };
@@ -45,16 +57,18 @@ export const x509: Certificates = {
 };
 
 async function createRequest(keys: KeyPair, fields: SubjectAltNames & { readonly commonName: string }): Promise<string> {
-  const publicKey = parsePublicKey(keys.publicKey);
-  const key = await importSigningKey(keys.privateKey, new library.PublicKey(publicKey));
-  return signRequest(key, { name: nameOf({ commonName: fields.commonName }), publicKey, extensions: alternativeNames(fields) });
+  return signRequest(await signingKeyOf(keys), {
+    name: nameOf({ commonName: fields.commonName }),
+    publicKey: publicKeyDer(keys.publicKey),
+    extensions: alternativeNames(fields),
+  });
 }
 
 async function createAuthority(fields: CaCertificateFields, given?: KeyPair): Promise<CertificateWithKey> {
   const keys = given ?? (await createKeys());
   const subject = await authoritySubject(keys.publicKey, fields);
-  const key = await importSigningKey(keys.privateKey, new library.PublicKey(subject.publicKey));
-  const keyId = (await newKeyId(subject.publicKey)).toHex();
+  const key = await signingKeyOf(keys);
+  const keyId = authorityKeyId((await newKeyId(subject.publicKey)).toHex());
   return { cert: await signCertificate({ name: subject.name, key, keyId }, subject, fields), key: keys.privateKey };
 }
 
@@ -91,8 +105,7 @@ async function issueIntermediate(authority: CertificateWithKey, publicKey: strin
 }
 
 async function crossSign(authority: CertificateWithKey, cert: string, { notBefore, notAfter }: Validity): Promise<string> {
-  const { subject: name, subjectPublicKeyInfo: publicKey, extensions = [] } = signedPartOf(parse(cert));
-  return signCertificate(await signerOf(authority), { name, publicKey, extensions: [...extensions] }, { notBefore, notAfter });
+  return signCertificate(await signerOf(authority), subjectOf(parse(cert)), { notBefore, notAfter });
 }
 
 async function authoritySubject(publicKeyPem: string, fields: CaCertificateFields, pathLength?: number): Promise<Subject> {
@@ -131,18 +144,26 @@ async function signerOf({ cert, key: keyPem }: CertificateWithKey): Promise<Sign
   lastSigner = {
     pem: { cert, key: keyPem },
     certificate,
-    name: signedPartOf(certificate).subject,
+    name: subjectOf(certificate).name,
     key,
-    keyId: keyIdOf(certificate),
+    keyId: authorityKeyId(keyIdOf(certificate)),
   };
   return lastSigner;
 }
 
 async function readRequest(pem: string): ReturnType<Certificates["readRequest"]> {
-  const request = new library.Pkcs10CertificateRequest(firstPemBlock(pem, ["CERTIFICATE REQUEST"]).rawData);
+  const { rawData } = firstPemBlock(pem, ["CERTIFICATE REQUEST"]);
+  const parsed = AsnConvert.parse(rawData, CertificationRequest, {
+    berOptions: { requireFullInput: true, parseEmbedded: false },
+  });
+  const request = new library.Pkcs10CertificateRequest(parsed);
   algorithmOf(request.publicKey);
   if (!(await request.verify())) throw new Error("the CSR is not signed by its own key");
-  const names = generalNames(request.extensions);
+
+  // `request.extensions` would encode and parse each of them twice more.
+  const [requested] = parsed.certificationRequestInfo.attributes.find(({ type }) => type === extensionRequestId)?.values ?? [];
+  const extensions = requested === undefined ? [] : [...AsnConvert.parse(requested, asn.Extensions)];
+  const names = generalNames(extensions.map(({ extnID, extnValue }) => ({ type: extnID, value: extnValue.buffer })));
   if (names.some((name) => (name.dNSName ?? name.iPAddress ?? name.uniformResourceIdentifier) === undefined))
     throw new Error("a CSR may ask only for DNS names, IP addresses and URIs");
   return { ...byKind(names), publicKey: toPem("PUBLIC KEY", request.publicKey.rawData) };
@@ -173,21 +194,30 @@ function parse(pem: string): library.X509Certificate {
   }
 }
 
-function signedPartOf(certificate: library.X509Certificate): asn.TBSCertificate {
-  return AsnConvert.parse(certificate.rawData, asn.Certificate).tbsCertificate;
+function subjectOf(certificate: library.X509Certificate): Subject {
+  const {
+    subject,
+    subjectPublicKeyInfo,
+    extensions = [],
+  } = AsnConvert.parse(certificate.rawData, asn.Certificate).tbsCertificate;
+  return {
+    name: AsnConvert.serialize(subject),
+    publicKey: AsnConvert.serialize(subjectPublicKeyInfo),
+    extensions: Array.from(extensions, encodeExtension),
+  };
 }
 
-function parsePublicKey(pem: string): asn.SubjectPublicKeyInfo {
-  return AsnConvert.parse(firstPemBlock(pem, ["PUBLIC KEY"]).rawData, asn.SubjectPublicKeyInfo);
+/** Encodes the key again, so that nothing but a key gets into a certificate. */
+function parsePublicKey(pem: string): ArrayBuffer {
+  return AsnConvert.serialize(AsnConvert.parse(publicKeyDer(pem), asn.SubjectPublicKeyInfo));
 }
 
-function nameOf({ subject = [], commonName }: Pick<LeafFields, "subject" | "commonName">): asn.Name {
+function nameOf({ subject = [], commonName }: Pick<LeafFields, "subject" | "commonName">): ArrayBuffer {
   const parts = [...subject, ["CN", commonName] as const];
-  const name = new library.Name(parts.map(([type, value]) => ({ [type]: [value] })));
-  return AsnConvert.parse(name.toArrayBuffer(), asn.Name);
+  return new library.Name(parts.map(([type, value]) => ({ [type]: [value] }))).toArrayBuffer();
 }
 
-function alternativeNames({ dnsNames = [], ipAddresses = [], uris = [] }: Partial<SubjectAltNames>): asn.Extension[] {
+function alternativeNames({ dnsNames = [], ipAddresses = [], uris = [] }: Partial<SubjectAltNames>): Extension[] {
   const foreign = [...dnsNames, ...uris].find((name) => /\P{ASCII}/u.test(name));
   if (foreign !== undefined) throw new Error(`the name "${foreign}" has characters that are not ASCII`);
 
@@ -199,14 +229,14 @@ function alternativeNames({ dnsNames = [], ipAddresses = [], uris = [] }: Partia
   return names.length === 0 ? [] : [createExtension(asn.id_ce_subjectAltName, new asn.SubjectAlternativeName(names))];
 }
 
-function nameConstraints(domains: readonly string[]): asn.Extension[] {
+function nameConstraints(domains: readonly string[]): Extension[] {
   if (domains.length === 0) return [];
   const subtrees = domains.map((dNSName) => new asn.GeneralSubtree({ base: new asn.GeneralName({ dNSName }) }));
   const value = new asn.NameConstraints({ permittedSubtrees: new asn.GeneralSubtrees(subtrees) });
   return [createExtension(asn.id_ce_nameConstraints, value, critical)];
 }
 
-function generalNames(extensions: readonly library.Extension[]): asn.GeneralName[] {
+function generalNames(extensions: readonly Pick<library.Extension, "type" | "value">[]): asn.GeneralName[] {
   // The library's own class of list would pass itself on to the results.
   return [...extensions]
     .filter(({ type }) => type === asn.id_ce_subjectAltName)
@@ -222,12 +252,18 @@ function byKind(names: readonly asn.GeneralName[]): SubjectAltNames {
 }
 
 /** SHA-256 of the whole public key, as in Consul. */
-async function newKeyId(key: asn.SubjectPublicKeyInfo): Promise<Bytes> {
-  return new Uint8Array(await crypto.subtle.digest("SHA-256", AsnConvert.serialize(key)));
+async function newKeyId(key: ArrayBuffer): Promise<Bytes> {
+  return new Uint8Array(await crypto.subtle.digest("SHA-256", key));
 }
 
-async function subjectKeyId(key: asn.SubjectPublicKeyInfo): Promise<asn.Extension> {
+async function subjectKeyId(key: ArrayBuffer): Promise<Extension> {
   return createExtension(asn.id_ce_subjectKeyIdentifier, new asn.SubjectKeyIdentifier(await newKeyId(key)));
+}
+
+function authorityKeyId(keyId: string): Extension | undefined {
+  if (keyId === "") return undefined;
+  const keyIdentifier = new asn.KeyIdentifier(Uint8Array.fromHex(keyId));
+  return createExtension(asn.id_ce_authorityKeyIdentifier, new asn.AuthorityKeyIdentifier({ keyIdentifier }));
 }
 
 function keyIdOf(certificate: library.X509Certificate): string {
