@@ -7,7 +7,7 @@ import { parseArgument } from "./arguments.ts";
 import type { AgentResponse, Channel } from "./channel.ts";
 import { ConsulError, describeError, requestError } from "./errors.ts";
 import { type BasicClientOptions, encodeBody, type RequestOptions } from "./options.ts";
-import { abortable, delayMax, whenAborted } from "./waiting.ts";
+import { abortAfter, abortable, whenAborted } from "./waiting.ts";
 
 /** An error quotes this many characters of an answer. */
 const quoteMax = 200;
@@ -64,7 +64,7 @@ export async function exchange<Body>(
 
   const limit = new CancelSource();
   const detach = signal && whenAborted(signal, () => limit.abort(signal.reason));
-  const timer = setTimeout(() => limit.abort(new Error(`no answer in ${timeout} ms`)), Math.min(timeout as number, delayMax));
+  abortAfter(limit, timeout as number, () => new Error(`no answer in ${timeout} ms`));
 
   async function send(): Promise<Received> {
     const token = parseToken(typeof tokenOption === "function" ? await tokenOption() : tokenOption);
@@ -85,7 +85,6 @@ export async function exchange<Body>(
     const advice = limit.aborted ? "Is the agent up, and does its cluster have a leader?" : "Does an agent run there?";
     throw requestError("unavailable", `${subject} failed (${describeError(cause)}). ${advice}`, { cause });
   } finally {
-    clearTimeout(timer);
     detach?.();
     // Without a reason, the runtime would create an exception with a stack trace.
     limit.abort(null);

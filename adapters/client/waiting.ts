@@ -1,6 +1,7 @@
 /** Pauses and cancellation that leave no timer and no listener behind. */
 import type { Cancel } from "../../core/base/types/cancel.ts";
 import { backoffDelay } from "../../core/scheduling/limits/backoff.ts";
+import type { CancelSource } from "../../core/scheduling/time/cancel-source.ts";
 
 const backoffMin = 100;
 const backoffMax = 5000;
@@ -38,10 +39,10 @@ export function abortable<Result>(promise: Promise<Result>, signal: Cancel): Pro
 }
 
 /** Aborts the controller after a time, unless it has aborted by then. */
-export function abortAfter(controller: AbortController, millis: number, reason?: () => Error): void {
+export function abortAfter(controller: AbortController | CancelSource, millis: number, reason?: () => Error): void {
   const delay = Math.min(Math.max(millis, 0), delayMax);
   const timer = setTimeout(() => controller.abort(reason?.()), delay);
-  whenAborted(controller.signal, () => clearTimeout(timer));
+  whenAborted("signal" in controller ? controller.signal : controller, () => clearTimeout(timer));
 }
 
 /** Resolves after a time, or when `signal` aborts. */
