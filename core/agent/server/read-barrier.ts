@@ -11,7 +11,8 @@
  * has fallen silent, because its error would make a program give up its lock. Once blocking
  * queries have failed, a consistent read waits only for {@link outageHoldTimeout}.
  *
- * Many reads wait for the same index, so each of them resumes in a turn of its own.
+ * Reads that arrive together share one wait. Each of them resumes in a turn of its own, because its
+ * cost is not known.
  */
 
 import { cancelledError, unlessCancelled } from "../../base/errors/cancellation.ts";
@@ -20,7 +21,7 @@ import { asNonNegativeInteger } from "../../base/id-checks.ts";
 import type { LogIndex, Millis } from "../../base/types/ids.ts";
 import type { AgentConfig } from "../../config/config.ts";
 import { behindAfter, type Consistency, outageHoldTimeout } from "../../interfaces/api/store.ts";
-import { type Clock, pauseAwareClock } from "../../ports/clock.ts";
+import { type Clock, pauseAwareClock, runSoon } from "../../ports/clock.ts";
 import { turnAfterWait } from "../../scheduling/limits/scheduler.ts";
 import { delayedCancel } from "../../scheduling/time/delayed-cancel.ts";
 import { withTimeout } from "../../scheduling/time/with-timeout.ts";
@@ -66,9 +67,12 @@ export class ReadBarrier {
    */
   #caughtUp = false;
   readonly #rounds = { default: new RequestBatcher(), consistent: new RequestBatcher(), acls: new RequestBatcher() };
+  readonly #sharedWaits: Readonly<Record<Consistency, SharedWait>>;
 
   constructor(options: ReadBarrierOptions) {
     this.#options = options;
+    const shared = (consistency: Consistency) => new SharedWait(options.clock, () => this.#wait(consistency, undefined));
+    this.#sharedWaits = { stale: shared("stale"), default: shared("default"), consistent: shared("consistent") };
   }
 
   /** Returns true if the catalog may answer now. */
@@ -95,7 +99,14 @@ export class ReadBarrier {
       if (consistency === "consistent") this.#options.metrics.consistentRead.observe(0);
       return;
     }
-    await this.#resume(this.#wait(consistency, ends), ends);
+
+    const { clock, raft, metrics } = this.#options;
+    const begun = clock.monotonic();
+    // A blocking query, and a read during an election, may wait long. So it is counted against the
+    // limit of held requests, and ends when its own caller has gone.
+    const mayWaitLong = ends?.at === "once" || raft.leader() === undefined || raft.writeFailure !== undefined;
+    await this.#resume(mayWaitLong ? this.#wait(consistency, ends) : this.#sharedWaits[consistency].join(), ends);
+    if (consistency === "consistent") metrics.consistentRead.observe(clock.monotonic() - begun);
   }
 
   /** Settles like `wait`, in a turn. Rejects with `cancelled` if the caller has gone by then. */
@@ -116,7 +127,7 @@ export class ReadBarrier {
   }
 
   async #wait(consistency: Consistency, ends: CancelMode | undefined): Promise<void> {
-    const { clock, raft, lag, metrics } = this.#options;
+    const { clock, raft, lag } = this.#options;
     if (consistency === "stale" && raft.writeFailure !== undefined && raft.commitIndex > raft.appliedIndex) {
       await raft.whenApplied(raft.commitIndex, readTimeout);
       return this.reach(consistency, ends);
@@ -137,7 +148,6 @@ export class ReadBarrier {
       await this.#catchUp(barrier, ends, left);
     }
     this.#caughtUp = true;
-    if (consistent) metrics.consistentRead.observe(clock.monotonic() - begun);
   }
 
   /**
@@ -247,5 +257,38 @@ class RequestBatcher {
     });
     this.#current = current;
     return current;
+  }
+}
+
+/**
+ * Lets the callers of one iteration of the event loop share a wait. It begins after the last of them
+ * has arrived, because an earlier one would not prove what they need. A caller that is alone does
+ * not wait for others.
+ */
+class SharedWait {
+  readonly #clock: Clock;
+  readonly #wait: () => Promise<void>;
+  #running = 0;
+  #next: Promise<void> | undefined;
+
+  constructor(clock: Clock, wait: () => Promise<void>) {
+    this.#clock = clock;
+    this.#wait = wait;
+  }
+
+  join(): Promise<void> {
+    if (this.#running === 0 && this.#next === undefined) return this.#begin();
+    this.#next ??= new Promise((resolve) => {
+      runSoon(this.#clock, () => {
+        this.#next = undefined;
+        resolve(this.#begin());
+      });
+    });
+    return this.#next;
+  }
+
+  #begin(): Promise<void> {
+    this.#running++;
+    return this.#wait().finally(() => this.#running--);
   }
 }

@@ -443,6 +443,23 @@ describe("a follower's read", () => {
     assert.equal(follower.sent.length, 2);
   });
 
+  it("reads that arrive together share one wait, which begins after the last of them has arrived", async () => {
+    const follower = new Follower(eventLoopClock());
+    follower.responses = [11, 12];
+    const read = () => watched(follower.store.read(keys, { consistency: "consistent" }));
+    const first = read();
+    const others = Array.from({ length: 50 }, read);
+    await follower.pass(100);
+    assert.equal(follower.clock.pending, 2, "each wait has one timeout");
+
+    follower.apply(11);
+    await follower.pass(100);
+    assert.deepEqual([first.done, others.some(({ done }) => done)], [true, false]);
+    follower.apply(12);
+    await follower.pass(100);
+    assert.ok(others.every(({ done }) => done));
+  });
+
   it("a follower retries a read index request after a closed connection", async () => {
     const follower = new Follower();
     follower.responses = [failure("connection-closed", "EOF"), 10];
