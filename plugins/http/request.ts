@@ -61,8 +61,8 @@ export class ParsedRequest implements HttpRequest {
   remember(read: SharedReplyRead): void {
     const split = splitBlockingParameters(this.target);
     // The target alone does not say what a request with a body has asked.
-    if (split !== undefined && this.method === "GET" && split.target.length <= hotTargetBytesMax)
-      this.#hot.set(copyOfText(split.target), read);
+    if (split === undefined || this.method !== "GET" || split.target.length > hotTargetBytesMax) return;
+    if (this.#hot.admits(split.target)) this.#hot.set(copyOfText(split.target), read);
   }
 
   header(name: string): string | undefined {

@@ -10,7 +10,8 @@
  *
  * An entry lives while somebody waits on it, or while it has an encoded response. The number of
  * encoded responses is limited. Those that were read only once go first, and then the least
- * recently used ones. A waiter's memory is freed as soon as it is answered, timed out or cancelled.
+ * recently used ones. When many different queries arrive, the first read of each gets no entry.
+ * A waiter's memory is freed as soon as it is answered, timed out or cancelled.
  *
  * long-reads.ts computes large results in turns. They are cached here like the others.
  *
@@ -177,6 +178,8 @@ export class QueryCache {
       if (minIndex > 0 && any.view !== undefined) this.#invalidateBelow(any, minIndex);
       if (this.#takesLong(any, minIndex))
         return this.#readLong(any, this.#blockingWait(blocking ?? { minIndex, wait: 0 })) as Promise<CachedResult<Rendered>>;
+      if (minIndex <= 0 && !this.#entries.has(any.key) && !this.#rendered.admits(any.key))
+        return Promise.resolve(this.#readUncached(any) as CachedResult<Rendered>);
       const { entry, result } = this.#current(any);
       this.#options.onQuery?.(request.query, entry.found);
       if (blocking === undefined || minIndex <= 0 || entry.index > minIndex)
@@ -241,6 +244,17 @@ export class QueryCache {
     view?.forgetBelow(query, minIndex);
     known?.follower?.close();
     if (known !== undefined) known.follower = undefined;
+  }
+
+  #readUncached(request: SharedRead<QueryKind, object>): CachedResult<object> {
+    const { result, index, isFiltered } = this.#evaluationOf(request);
+    this.#options.onQuery?.(request.query, isFound(result));
+    const meta = withFilteredFlag(isFiltered, this.#options.meta(index));
+    return { meta, rendered: request.render(result as never, meta) };
+  }
+
+  #evaluationOf({ query, view }: SharedRead<QueryKind, object>) {
+    return view?.evaluate<QueryKind>(query) ?? this.#options.catalog.evaluate<QueryKind>(query);
   }
 
   /** Whether the result has to be computed, and is large enough to be computed in turns. */
@@ -317,8 +331,7 @@ export class QueryCache {
   #evaluate(entry: Entry): { readonly value: unknown } {
     this.#discard(entry);
     try {
-      const { query, view } = entry.request;
-      const evaluation = view?.evaluate<QueryKind>(query) ?? this.#options.catalog.evaluate<QueryKind>(query);
+      const evaluation = this.#evaluationOf(entry.request);
       entry.isFiltered = evaluation.isFiltered;
       const { result } = evaluation;
       entry.found = isFound(result);

@@ -10,6 +10,9 @@
  * A hit in A1in has no effect, because it is likely a correlated reference: one of the several
  * lookups of one request, or of one short-lived client. Unlike in the paper, A1in keeps its limit
  * while the cache has room, because the aim is to leave that memory unused.
+ *
+ * A scan would still create and evict an entry for each key. A caller that can do without the entry
+ * asks {@link LruCache.admits} first, so that a key's first use costs only a hash.
  */
 
 import type { Millis } from "../../base/types/ids.ts";
@@ -65,6 +68,8 @@ export class LruCache<Key extends string | number, Value> {
   readonly #am: Queue<Key, Value> = { oldest: undefined, newest: undefined, size: 0, bytes: 0 };
   /** Allocated at the first eviction, which a quiet agent never reaches. */
   #a1out: KeyHashes | undefined;
+  /** The keys in A1out that would still be in A1in, had `admits` not refused them. */
+  #refused: KeyHashes | undefined;
   readonly #sizeMax: number;
   readonly #options: LruCacheOptions<Value>;
   readonly #budget: CacheBudget | undefined;
@@ -90,6 +95,21 @@ export class LruCache<Key extends string | number, Value> {
     const link = this.#links.get(key);
     if (link?.queue === this.#am) this.#move(link, this.#am);
     return link?.value;
+  }
+
+  /**
+   * Whether an entry for this key is worth creating. Once A1in has overflowed, that is not so at a
+   * key's first use, which is only noted.
+   */
+  admits(key: Key): boolean {
+    if (this.#a1out === undefined || this.#links.has(key)) return true;
+    const hash = hashOf(key);
+    if (this.#a1out.has(hash)) return true;
+
+    this.#a1out.add(hash);
+    this.#refused ??= new KeyHashes(this.#options.newEntriesMax ?? 0);
+    this.#refused.add(hash);
+    return false;
   }
 
   /** Returns `value`. A replacement does not count as a use. `isAdmitted` skips A1in. */
@@ -148,12 +168,19 @@ export class LruCache<Key extends string | number, Value> {
   }
 
   #add(key: Key, value: Value): Link<Key, Value> {
-    const wasAdmitted = this.#options.newEntriesMax === undefined || this.#a1out?.has(key) === true;
+    const wasAdmitted = this.#options.newEntriesMax === undefined || this.#hasReturned(key);
     const queue = wasAdmitted ? this.#am : this.#a1in;
     const link = { key, wasAdmitted, value, bytes: 0, usedAt: 0, queue, older: undefined, newer: undefined };
     this.#links.set(key, link);
     this.#append(link, queue);
     return link;
+  }
+
+  /** Whether the key was used before, and not so recently that this use may be correlated. */
+  #hasReturned(key: Key): boolean {
+    if (this.#a1out === undefined) return false;
+    const hash = hashOf(key);
+    return this.#a1out.has(hash) && this.#refused?.delete(hash) !== true;
   }
 
   #resize(link: Link<Key, Value>, bytes: number): void {
@@ -194,7 +221,7 @@ export class LruCache<Key extends string | number, Value> {
   #addToA1out(key: Key): void {
     if (this.#options.newEntriesMax === undefined) return;
     this.#a1out ??= new KeyHashes(a1outSlotsPerEntry * this.#sizeMax);
-    this.#a1out.add(key);
+    this.#a1out.add(hashOf(key));
   }
 
   /** Makes the entry the newest of `queue`. */
@@ -236,22 +263,28 @@ class KeyHashes {
     this.#slots = new Uint32Array(slotsPerBucket * Math.ceil(slots / slotsPerBucket));
   }
 
-  has(key: string | number): boolean {
-    return this.#hasHash(hashOf(key));
+  has(hash: number): boolean {
+    return this.#slotOf(hash) !== undefined;
   }
 
-  add(key: string | number): void {
-    const hash = hashOf(key);
-    if (this.#hasHash(hash)) return;
+  add(hash: number): void {
+    if (this.has(hash)) return;
     const first = this.#bucketOf(hash);
     this.#slots.copyWithin(first + 1, first, first + slotsPerBucket - 1);
     this.#slots[first] = hash;
   }
 
-  #hasHash(hash: number): boolean {
+  /** Returns true if the hash was in the set. */
+  delete(hash: number): boolean {
+    const slot = this.#slotOf(hash);
+    if (slot !== undefined) this.#slots[slot] = 0;
+    return slot !== undefined;
+  }
+
+  #slotOf(hash: number): number | undefined {
     const first = this.#bucketOf(hash);
-    for (let at = first; at < first + slotsPerBucket; at++) if (this.#slots[at] === hash) return true;
-    return false;
+    for (let at = first; at < first + slotsPerBucket; at++) if (this.#slots[at] === hash) return at;
+    return undefined;
   }
 
   /** Returns the first slot of the bucket. */

@@ -247,15 +247,18 @@ describe("QueryCache", () => {
 
   it("QueryCache keeps cached responses within its count and byte limits", async () => {
     const world = new World({ renderedMax: 3, renderedBytesMax: 10_000 });
-    for (const key of ["a", "b", "c", "d"]) await world.queryCache.read(world.key(key));
+    const readTwice = async (key: string, bytes = 100) => {
+      for (const _ of [1, 2]) await world.queryCache.read(world.key(key, bytes));
+    };
+    for (const key of ["a", "b", "c", "d"]) await readTwice(key);
     assert.equal(world.queryCache.counts.rendered, 3);
     world.queryCache.now("kv/b");
-    await world.queryCache.read(world.key("e"));
-    await world.queryCache.read(world.key("f"));
+    await readTwice("e");
+    await readTwice("f");
     assert.ok(world.queryCache.counts.entries <= 3);
-    await world.queryCache.read(world.key("large", 8500));
+    await readTwice("large", 8500);
     assert.ok(world.queryCache.counts.renderedBytes <= 10_000);
-    await world.queryCache.read(world.key("larger than all", 50_000));
+    await readTwice("larger than all", 50_000);
     assert.equal(world.queryCache.counts.rendered, 1);
   });
 
@@ -271,18 +274,31 @@ describe("QueryCache", () => {
     const { meta } = await world.queryCache.read(world.key("watched"));
     const waiting = world.queryCache.read(world.key("watched"), { minIndex: meta.index, wait: 0 });
     await scan("a");
-    await world.queryCache.read(world.key("a0"));
+    await world.queryCache.read(world.key("a500"));
     await scan("b");
     assert.deepEqual([world.queryCache.counts.rendered, world.queryCache.counts.entries], [129, 130]);
-    assert.ok(world.queryCache.now("kv/a0"));
+    assert.ok(world.queryCache.now("kv/a500"));
     world.set("watched", "new");
     assert.ok((await waiting).meta.index > meta.index);
+  });
+
+  it("QueryCache answers the first read of a key in a scan without an entry, and caches the second", async () => {
+    const world = new World();
+    for (let at = 0; at < 200; at++) await world.queryCache.read(world.key(`k${at}`));
+    world.set("new", "v");
+
+    const first = await world.queryCache.read(world.key("new"));
+    assert.deepEqual([first.rendered.shown, first.meta.index], ["1 bytes at 1", 1]);
+    assert.equal(world.queryCache.now("kv/new"), undefined);
+    assert.deepEqual(await world.queryCache.read(world.key("new")), first);
+    assert.deepEqual(world.queryCache.now("kv/new"), first);
   });
 
   it("QueryCache keeps recent negative results, and a flood of them evicts no other result", async () => {
     const world = new World({ renderedMax: 300 });
     await world.queryCache.read(world.key("k"));
-    for (let at = 0; at < 400; at++) await world.queryCache.read({ ...world.key(`none${at}`), isNegative: () => true });
+    for (let at = 0; at < 400; at++)
+      for (const _ of ["A", "AAAA"]) await world.queryCache.read({ ...world.key(`none${at}`), isNegative: () => true });
     assert.equal(world.queryCache.counts.entries, 257);
     assert.ok(world.queryCache.now("kv/k") && world.queryCache.now("kv/none399"));
     world.set("none399", "v");

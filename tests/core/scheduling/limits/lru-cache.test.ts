@@ -94,6 +94,19 @@ describe("LruCache", () => {
     assert.ok(readInTurn(cache, 10_000) > 9900);
   });
 
+  it("LruCache.admits refuses the first use of a key only after A1in has overflowed", () => {
+    const { cache } = with2Q();
+    assert.ok(fill(cache, "ab").admits("x"));
+    assert.deepEqual([..."xxac"].map(fill(cache, "c").admits, cache), [false, true, true, true]);
+  });
+
+  it("LruCache with 2Q admits a refused key if it returns late, and keeps it in A1in if it returns at once", () => {
+    const cache = fill(with2Q().cache, "abc");
+    for (const key of "x0123456789y") cache.admits(key);
+    assert.equal(keysOf(fill(cache, "xydef")), "xef");
+    assert.equal(keysOf(fill(cache, "yghi")), "xyhi");
+  });
+
   it("LruCache with 2Q forgets a key that was evicted long ago, so that A1out stays small", () => {
     const { cache } = with2Q();
     readInTurn(fill(cache, "a"), 10_000);
