@@ -261,9 +261,9 @@ class RequestBatcher {
 }
 
 /**
- * Lets the callers of one iteration of the event loop share a wait. It begins after the last of them
- * has arrived, because an earlier one would not prove what they need. A caller that is alone does
- * not wait for others.
+ * Lets the callers of one iteration of the event loop share a wait. It begins after the last of
+ * them has arrived, because an earlier one would not prove what they need. A caller that is alone
+ * does not wait for others.
  */
 class SharedWait {
   readonly #clock: Clock;

@@ -18,7 +18,7 @@ const rsa = { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" };
 const derSequence = 0x30;
 const keyBlocks = ["PRIVATE KEY", "EC PRIVATE KEY", "RSA PRIVATE KEY"];
 
-/** A new key often signs a request next, and importing it again would cost more than creating it. */
+/** A new key often signs a request next, and importing it would cost more than creating it. */
 const createdKeys = new WeakMap<KeyPair, SigningKey>();
 
 export async function createKeys({ type, bits }: KeyKind = { type: "ec", bits: 256 }): Promise<KeyPair> {
