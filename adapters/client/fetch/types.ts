@@ -48,22 +48,7 @@ export interface InstanceTlsOptions {
   readonly servername?: string;
 }
 
-/**
- * The options of the standard `fetch`, and a time limit. Unlike the global `fetch`, the client:
- *
- * - Ignores `dispatcher`, `cache`, `mode` and `referrer`.
- * - Sends every method in upper case, and allows `TRACE`.
- * - Rejects a body that would be sent as `[object Object]` or a similar string, and sends the
- *   content of an array of bytes or of an async generator function.
- * - Corrects `Content-Length`. The body of a `Request` is sent with a length, and again after a
- *   redirect, only if it was short enough to buffer.
- * - Follows 301 and 302 with a GET after a POST whose body is a stream.
- * - Returns 407 and 421 like any other status, and returns response headers that are mutable.
- * - Keeps a body that has already arrived completely when `signal` aborts.
- *
- * On Deno, a `Headers` object joins several `Cookie` headers with a comma, so pass them as an array
- * of name-value pairs.
- */
+/** The options of the standard `fetch`, and a time limit. */
 export interface FetchInit extends RequestInit {
   /** Accepted because the standard demands it with a streamed body. It has no effect. */
   readonly duplex?: "half";
