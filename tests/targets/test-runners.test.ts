@@ -12,7 +12,7 @@ const cwd = temporaryFolder();
 // program/package.test.ts shows that `require` leads to these files.
 cpSync(join(root, "dist/client-mesh.cjs"), join(cwd, "node_modules/proconsul/client.js"));
 cpSync(join(root, "dist/client.cjs"), join(cwd, "node_modules/proconsul/portable.js"));
-for (const name of ["msw", "nock"]) symlinkSync(join(tools, name), join(cwd, "node_modules", name));
+for (const name of ["msw", "msw-2", "nock", "nock-14"]) symlinkSync(join(tools, name), join(cwd, "node_modules", name));
 symlinkSync(join(root, "node_modules/axios"), join(cwd, "node_modules/axios"));
 writeFileSync(join(cwd, "package.json"), "{}");
 
@@ -55,13 +55,20 @@ test("mutual TLS", async () => {
   expect(await text.finally(() => echo.close())).toBe("hi");
 });`;
 
+const withMsw = (name, bypass) => `const mocked = require("${name}").http.get(/mocked$/, () => new Response("mock"));
+  require("${name}/node").setupServer(mocked).listen({ ${bypass}: "bypass" });`;
+const withNock = (nock, host) => `${nock}(${host}, { allowUnmocked: true }).persist().get("/mocked").reply(200, "mock");`;
+
+// A library that mocks sockets sees a request only after an instance was chosen. It pretends that
+// every connection succeeds, and shows no certificate.
 const mocks = {
-  msw: `const mocked = require("msw").http.get(/mocked$/, () => new Response("mock"));
-    require("msw/node").setupServer(mocked).listen({ onUnhandledRequest: "bypass" });`,
-  nock: `require("nock")(/web|absent/, { allowUnmocked: true }).persist().get("/mocked").reply(200, "mock");`,
+  "msw 3": { setUp: withMsw("msw", "onUnhandledFrame"), mocksSockets: true },
+  "nock 15": { setUp: withNock('require("nock").default', /127/), mocksSockets: true },
+  "msw 2": { setUp: withMsw("msw-2", "onUnhandledRequest"), mocksSockets: false },
+  "nock 14": { setUp: withNock('require("nock-14")', /web|absent/), mocksSockets: false },
 };
 
-const callerSource = `const assert = require("node:assert/strict");
+const callerSource = (mocksSockets) => `const assert = require("node:assert/strict");
 const consul = require("proconsul/client").createClient();
 const axios = require("axios").create({ httpAgent: consul.httpAgent(), proxy: false });
 (async () => {
@@ -69,7 +76,7 @@ const axios = require("axios").create({ httpAgent: consul.httpAgent(), proxy: fa
   for (let round = 0; round < 3; round++) {
     assert.equal((await axios.post("http://web/", body)).data.length, body.length);
     assert.equal((await axios.get("http://web/routed", { headers: { Via: "me" } })).data, "other /routed me");
-    assert.equal((await axios.get("http://absent/mocked")).data, "mock");
+    assert.equal((await axios.get("http://${mocksSockets ? "web" : "absent"}/mocked")).data, "mock");
     assert.equal((await consul.fetch("http://web/", { method: "POST", body }).then((response) => response.text())).length, body.length);
     assert.equal(await (await consul.fetch("http://web/mocked")).text(), "mock");
   }
@@ -78,7 +85,8 @@ const axios = require("axios").create({ httpAgent: consul.httpAgent(), proxy: fa
   const secure = require("proconsul/client").createClient({ as: "secure", shutdownDelay: 0 });
   await secure.serve(() => new Response(body), { address: "127.0.0.1" });
   for await (const found of consul.watch("/v1/health/connect/secure")) if (found.length > 0) break;
-  assert.equal((await (await secure.fetch("http://secure/")).text()).length, body.length);
+  if (${mocksSockets}) await assert.rejects(secure.fetch("http://secure/"), /certificate/);
+  else assert.equal((await (await secure.fetch("http://secure/")).text()).length, body.length);
   await Promise.all([consul, secure].map((each) => each.close()));
   console.log("done");
 })();`;
@@ -104,12 +112,12 @@ describe("the client in the tests of its users", () => {
     assert.doesNotMatch(stdout + stderr, /open handle/);
   });
 
-  for (const [name, setUp] of Object.entries(mocks))
+  for (const [name, { setUp, mocksSockets }] of Object.entries(mocks))
     it(`httpAgent() and consul.fetch get both mocked and real responses beside ${name}, and the process exits`, async () => {
       await using agent = (await startMesh()).agent;
       await using site = createSite(`${agent.url}`);
       await site.start("web", "echo", {}, async (request, response) => response.end(Buffer.concat(await request.toArray())));
-      await site.list("web", "dead", 1);
+      if (!mocksSockets) await site.list("web", "dead", 1);
       await site.start("other", "other");
       await site.start("broken", "broken", {}, ({ socket }) => socket.destroy());
       await site.configure("proxy-defaults", "global", { Config: { protocol: "http" } });
@@ -118,7 +126,7 @@ describe("the client in the tests of its users", () => {
       // msw looks for localStorage, at which Node 26 prints a warning.
       writeFileSync(
         join(cwd, "caller.js"),
-        `delete globalThis.localStorage; ${setUp} setTimeout(process.exit, ${waitLimit}, 2).unref(); ${callerSource}`,
+        `delete globalThis.localStorage; ${setUp} setTimeout(process.exit, ${waitLimit}, 2).unref(); ${callerSource(mocksSockets)}`,
       );
       const { code, stdout, stderr } = await run(process.execPath, ["caller.js"], {
         cwd,
