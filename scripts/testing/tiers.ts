@@ -86,7 +86,7 @@ const drivenByNode = /^(?:program|clusters|deployments|interop|ui|targets|kubern
 const runsAlone = /^systems\/.*-tests$|^soak\/short-run$|^program\/long\/hostile-peers$/;
 /** These download packages, possibly through a proxy with a private certificate authority. */
 const downloads =
-  /^(?:targets|kubernetes|systems)\/|^docs\/(?:readme|examples|long\/frameworks)$|^program\/(?:package|plugin-examples)$|docs-site$|workerd$|^deployments\/edge$/;
+  /^(?:targets|kubernetes|systems)\/|^docs\/(?:readme|examples|long\/frameworks)$|^program\/(?:package|plugin-examples|deno-publish)$|docs-site$|workerd$|^deployments\/edge$/;
 
 /** These also run with single executables. They cover what such a file could lack. */
 const ofExecutables = /^program\/(?:server|plugins|console-page|process|data-directory)$/;
