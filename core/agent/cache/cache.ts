@@ -83,7 +83,9 @@ export class AgentCache implements CacheApi {
     const isHere = server && (options.datacenter || datacenter) === datacenter;
     const isStale = isHere || this.#stopping.aborted;
     const isWatched = !isStale && key.length + secret.length <= cacheKeyLengthMax;
-    const effectiveRequest = isStale ? { ...request, options: { ...options, consistency: "stale" as const } } : request;
+    const effectiveRequest: SharedReadWithSize = isStale
+      ? { ...request, mustCache: true, options: { ...options, consistency: "stale" } }
+      : request;
     const cached = await (isWatched
       ? this.#watched.wait(copyOfText(secret), request, blocking)
       : this.#options.store.readShared(effectiveRequest, blocking));

@@ -178,7 +178,7 @@ export class QueryCache {
       if (minIndex > 0 && any.view !== undefined) this.#invalidateBelow(any, minIndex);
       if (this.#takesLong(any, minIndex))
         return this.#readLong(any, this.#blockingWait(blocking ?? { minIndex, wait: 0 })) as Promise<CachedResult<Rendered>>;
-      if (minIndex <= 0 && !this.#entries.has(any.key) && !this.#rendered.admits(any.key))
+      if (minIndex <= 0 && !any.mustCache && !this.#entries.has(any.key) && !this.#rendered.admits(any.key))
         return Promise.resolve(this.#readUncached(any) as CachedResult<Rendered>);
       const { entry, result } = this.#current(any);
       this.#options.onQuery?.(request.query, entry.found);

@@ -183,6 +183,8 @@ export interface SharedRead<Kind extends QueryKind, Rendered extends object> {
    * invented names do not evict other results.
    */
   readonly isNegative?: ((rendered: object) => boolean) | undefined;
+  /** The caller has asked for caching, so the result is kept even if this is its first read. */
+  readonly mustCache?: true;
   /**
    * Only the agent's cache sets this. A materialized view then responds with the result of this
    * function, and renders that state of itself when `render` is called. `bytes` is an estimate.

@@ -194,8 +194,9 @@ describe("cached reads", () => {
     assert.equal(await countCachedAfterReading(), 8192);
   });
 
-  it("GET /v1/health/service?cached reports X-Cache MISS, then HIT with an Age", async () => {
+  it("GET /v1/health/service?cached reports X-Cache MISS, then HIT with an Age, even after a scan", async () => {
     const agent = await createAgentUnderTest();
+    for (let key = 0; key < 200; key++) await send(agent, { target: `/v1/kv/k${key}` });
     const first = await send(agent, { target: "/v1/health/service/consul?cached" });
     assert.deepEqual([first.headers.get("x-cache"), first.headers.get("age")], ["MISS", null]);
     const second = await send(agent, { target: "/v1/health/service/consul?cached" });
