@@ -92,7 +92,7 @@ export class LeafCertificates {
       const { meta, result: roots } = await cache.read<"caRoots">({ kind: "caRoots" }, readOptions);
       const holder = this.#holder({ trustDomain: roots.trustDomain, datacenter, service }, token);
       known ??= holder.leaf;
-      const { leaf, signedAt, renewAt } = await holder.current(roots);
+      const { leaf, signedAt, renewAt } = await holder.current(roots, { isWatcher: (blocking?.minIndex ?? 0) > 0 });
       const left = deadline - clock.monotonic();
       // A new certificate ends the wait whatever its index is, which a restore may have lowered.
       if (left <= 0 || leaf !== known || leaf.index > (blocking?.minIndex ?? 0))

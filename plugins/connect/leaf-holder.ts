@@ -59,15 +59,20 @@ export class LeafRenewer {
     return this.#held?.leaf;
   }
 
-  /** Renews first if due, once for all callers. Rejects if no usable certificate is left. */
-  async current({ activeId, roots }: Roots): Promise<Readonly<Held>> {
+  /**
+   * Renews first if due, once for all callers. Rejects if no usable certificate is left.
+   *
+   * A rotation wakes all watchers together, so their renewals are spread. Another caller may not
+   * ask again, and may come long after the rotation.
+   */
+  async current({ activeId, roots }: Roots, { isWatcher }: { readonly isWatcher: boolean }): Promise<Readonly<Held>> {
     const { clock, random, spread } = this.#options;
     // Nobody trusts a certificate whose root is gone, as after a restore.
     if (!roots.some(({ id }) => id === this.#held?.rootId)) this.#held = undefined;
     const held = this.#held;
     if (held !== undefined && held.rootId !== activeId && !held.isSuperseded) {
       held.isSuperseded = true;
-      held.renewAt = Math.min(held.renewAt, clock.monotonic() + randomBetween(random, 0, spread()));
+      held.renewAt = Math.min(held.renewAt, clock.monotonic() + (isWatcher ? randomBetween(random, 0, spread()) : 0));
     }
     if (held !== undefined && clock.monotonic() < held.renewAt && clock.wall() < held.renewAtWall) return held;
     this.#renewing ??= this.#renew(activeId).finally(() => {

@@ -29,9 +29,10 @@ function holding(chance = 0.5) {
   const warnings = new RaisedWarnings();
   const holder = new LeafRenewer({ clock, sign, warnings, random: constantRandom(chance), logger: silent, spread: () => 30_000 });
   /** The first of the roots is the active one. */
-  const after = async (time: number, roots = "a") => {
+  const after = async (time: number, roots = "a", isWatcher = true) => {
     await clock.advance(time);
-    return (await holder.current({ activeId: roots.charAt(0), roots: [...roots].map((id) => ({ id })) })).leaf.index;
+    return (await holder.current({ activeId: roots.charAt(0), roots: [...roots].map((id) => ({ id })) }, { isWatcher })).leaf
+      .index;
   };
   return { after, signer, clock, warnings };
 }
@@ -59,6 +60,11 @@ describe("leaf certificate renewal", () => {
   it("a leaf certificate is renewed soon after a CA rotation, and at once if its root is removed", async () => {
     const { after } = holding();
     assert.deepEqual([await after(0), await after(0, "ba"), await after(30_000, "ba"), await after(0, "c")], [1, 1, 2, 3]);
+  });
+
+  it("the first read after a CA rotation gets a new leaf certificate, unless it is a blocking query", async () => {
+    const { after } = holding();
+    assert.deepEqual([await after(0), await after(hour, "ba", false), await after(0, "ba", false)], [1, 2, 2]);
   });
 
   it("a leaf certificate is served until it expires while failed renewals are retried with a delay", async () => {
