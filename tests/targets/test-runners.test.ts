@@ -55,9 +55,13 @@ test("mutual TLS", async () => {
   expect(await text.finally(() => echo.close())).toBe("hi");
 });`;
 
-const withMsw = (name, bypass) => `const mocked = require("${name}").http.get(/mocked$/, () => new Response("mock"));
+const withMsw = (
+  name: string,
+  bypass: string,
+) => `const mocked = require("${name}").http.get(/mocked$/, () => new Response("mock"));
   require("${name}/node").setupServer(mocked).listen({ ${bypass}: "bypass" });`;
-const withNock = (nock, host) => `${nock}(${host}, { allowUnmocked: true }).persist().get("/mocked").reply(200, "mock");`;
+const withNock = (nock: string, host: RegExp) =>
+  `${nock}(${host}, { allowUnmocked: true }).persist().get("/mocked").reply(200, "mock");`;
 
 // A library that mocks sockets sees a request only after an instance was chosen. It pretends that
 // every connection succeeds, and shows no certificate.
@@ -68,7 +72,7 @@ const mocks = {
   "nock 14": { setUp: withNock('require("nock-14")', /web|absent/), mocksSockets: false },
 };
 
-const callerSource = (mocksSockets) => `const assert = require("node:assert/strict");
+const callerSource = (mocksSockets: boolean) => `const assert = require("node:assert/strict");
 const consul = require("proconsul/client").createClient();
 const axios = require("axios").create({ httpAgent: consul.httpAgent(), proxy: false });
 (async () => {
