@@ -23,10 +23,18 @@ export async function withLock(name, act) {
   } finally {
     rmSync(own);
   }
+
+  // After Ctrl-C, npm cleans up for seconds. A listener runs only when the blocking call of such a
+  // program has returned, so the lock lasts until then.
+  const exit = () => process.exit(130);
+  process.on("SIGINT", exit);
   try {
     return await act();
   } finally {
     rmSync(file, { force: true });
+    // A signal that has arrived meanwhile must still reach the listener.
+    await setTimeout(pollMillis);
+    process.off("SIGINT", exit);
   }
 }
 

@@ -1,6 +1,9 @@
 /** The README's commands in a fresh clone, on a machine that has one runtime and nothing else. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { freshClone, freshCloneWithPackages, shellWith } from "../support/fresh-clone.ts";
 import { assert, describe, it } from "../support/harness.ts";
 import { Page } from "../support/listings.ts";
@@ -113,6 +116,32 @@ describe("a fresh clone", () => {
     for (const { stdout, stderr } of results) assert.match(stdout, /^Proconsul v/m, stderr);
     assert.equal(results.filter(({ stderr }) => stderr.includes("consul: installing")).length, 1);
     assert.equal(readFileSync(manifest, "utf8"), locked);
+  });
+
+  it("after Ctrl-C, the next command waits until the interrupted package manager has ended", async (test) => {
+    const cwd = freshClone();
+    const npm = join(temporaryFolder(), "npm");
+    const lingering = 'process.on("SIGINT", () => console.error("cleaning up")); setInterval(() => {}, 1000);';
+    writeFileSync(npm, `#!${process.execPath}\n${lingering} console.error(process.pid);`, { mode: 0o755 });
+    const prepare = () => {
+      const child = spawn(process.execPath, ["scripts/prepare"], { cwd, env: shellWith(npm), detached: true });
+      const lines = createInterface(child.stderr)[Symbol.asyncIterator]();
+      return { child, nextLine: async () => `${(await lines.next()).value}` };
+    };
+    const first = prepare();
+    assert.match(await first.nextLine(), /installing the packages/);
+    const npmPid = Number(await first.nextLine());
+    process.kill(-first.child.pid!, "SIGINT");
+    assert.equal(await first.nextLine(), "cleaning up");
+
+    const second = prepare();
+    test.after(() => process.kill(-second.child.pid!, "SIGKILL"));
+    const waiting = await second.nextLine();
+    const exit = once(first.child, "close");
+    process.kill(npmPid, "SIGKILL");
+    assert.match(waiting, /waiting for the process/);
+    assert.deepEqual(await exit, [130, null]);
+    assert.match(await second.nextLine(), /installing the packages/);
   });
 
   it("scripts/check keeps the packages that the user has installed, if they have the locked versions", async () => {
