@@ -362,5 +362,7 @@ function gzipText(message: string, complete: boolean): string {
   if (/incorrect (data|length) check/.test(message) || (complete && message.includes("checksum"))) return invalidChecksum;
   // Bytes after the end look like a second gzip file with a corrupt header. Go reports them as
   // "unexpected EOF".
-  return /end of file|checksum|header check|whole buffer|junk/.test(message) ? "unexpected EOF" : "flate: corrupt input";
+  return /end of file|incomplete|checksum|header check|whole buffer|junk/.test(message)
+    ? "unexpected EOF"
+    : "flate: corrupt input";
 }
