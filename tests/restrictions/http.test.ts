@@ -247,8 +247,9 @@ describe("secrets in the configuration", () => {
       check { name = "ping" http = "http://user:SECRET-15@10.0.0.9/" interval = "1s" token = "SECRET-16" }
       watches = [{ type = "key" key = "a" args = ["true"] token = "SECRET-17" }]`;
       const server = await simulation.startServer([denyByDefault, settings("a")]);
-      // The server asks its join addresses before it bootstraps.
-      await simulation.pass(4000);
+      // The server asks its join addresses before it bootstraps, and loading a provider takes real
+      // time.
+      while ((await server.status("/v1/acl/token/self", { token: managementSecret })) !== 200) await simulation.pass(100);
       await server.reload([denyByDefault, settings("b")]);
       await server.request("/v1/kv/a?token=SECRET-18");
       await server.call("/v1/agent/token/dns", { body: { Token: "SECRET-19" } });
