@@ -18,26 +18,33 @@ interface Keywords {
 
 /** A place in a value, with every form that the schema allows there. `{}` allows anything. */
 export interface Field {
-  /** The whole schema, in which references are resolved. */
-  readonly root: unknown;
   readonly forms: readonly Keywords[];
+  /** Returns the forms of any part of the whole schema. */
+  readonly formsOf: (schema: unknown) => readonly Keywords[];
 }
 
-export function rootField(schema: unknown): Field {
-  return { root: schema, forms: formsOf(schema, schema) };
+export function rootField(root: unknown): Field {
+  // All keys of a record have the same schema, and there can be thousands.
+  const known = new Map<unknown, readonly Keywords[]>();
+  const formsOf = (schema: unknown): readonly Keywords[] => {
+    const forms = known.get(schema) ?? flatten(root, schema);
+    known.set(schema, forms);
+    return forms;
+  };
+  return { forms: formsOf(root), formsOf };
 }
 
 /**
  * Returns `undefined` if the schema lists the fields of `parent`, and says nothing about `name`.
  */
-export function childField({ root, forms }: Field, name: string): Field | undefined {
+export function childField({ forms, formsOf }: Field, name: string): Field | undefined {
   const objects = forms.filter((form) => hasType(form, "object"));
-  if (objects.length === 0) return { root, forms: [{}] };
+  if (objects.length === 0) return { forms: [{}], formsOf };
 
   const schemas = objects.flatMap((form) => schemasOfChild(form, name));
   if (schemas.length === 0) return undefined;
 
-  return { root, forms: schemas.flatMap((schema) => formsOf(root, schema)) };
+  return { forms: schemas.flatMap(formsOf), formsOf };
 }
 
 /** The names that the schema lists, as opposed to those that a record allows. */
@@ -61,18 +68,18 @@ export function allowsValue({ forms }: Field, value: unknown): boolean {
 
 /** Keeps the members of a union whose constant fields, such as `kind`, pass the test. */
 export function narrow(field: Field, fits: (name: string, constant: Field) => boolean): Field {
-  const { root } = field;
+  const { formsOf } = field;
   if (field.forms.length === 1) return field;
 
   const forms = field.forms.filter(({ properties = {} }) =>
     Object.entries(properties).every(([name, schema]) => {
-      const child = { root, forms: formsOf(root, schema) };
+      const child = { forms: formsOf(schema), formsOf };
       return !child.forms.every(constantsOf) || fits(name, child);
     }),
   );
 
   // The validator has to see a wrong constant, in order to report it.
-  return forms.some(({ properties }) => properties) ? { root, forms } : field;
+  return forms.some(({ properties }) => properties) ? { forms, formsOf } : field;
 }
 
 function schemasOfChild(form: Keywords, name: string): readonly unknown[] {
@@ -89,7 +96,7 @@ function schemasOfChild(form: Keywords, name: string): readonly unknown[] {
 /**
  * Flattens references, unions and intersections. `false` and a schema that was `seen` add no form.
  */
-function formsOf(root: unknown, schema: unknown, seen = new Set<unknown>()): readonly Keywords[] {
+function flatten(root: unknown, schema: unknown, seen = new Set<unknown>()): readonly Keywords[] {
   if (schema === false) return [];
   if (typeof schema !== "object" || schema === null) return [{}];
   if (seen.has(schema)) return [];
@@ -100,7 +107,7 @@ function formsOf(root: unknown, schema: unknown, seen = new Set<unknown>()): rea
   const conditional = [own.then, own.else].filter((part) => part !== undefined);
   const intersected = [...referenced, ...conditional, ...(own.allOf ?? [])].map((part) => [part]);
   const unions = [own.anyOf, own.oneOf, ...intersected].filter((union) => union !== undefined);
-  const parts = [[own], ...unions.map((union) => union.flatMap((member) => formsOf(root, member, seen)))];
+  const parts = [[own], ...unions.map((union) => union.flatMap((member) => flatten(root, member, seen)))];
 
   // All parts apply at once, so one that allows anything adds nothing.
   const forms = parts.filter((part) => part.some(isSpecific)).flat();
@@ -130,8 +137,8 @@ function constantsOf(form: Keywords): readonly unknown[] | undefined {
 }
 
 function hasType(form: Keywords, type: string): boolean {
-  const types = constantsOf(form)?.map(typeOf) ?? [form.type ?? type].flat();
-  return types.includes(type);
+  const types = constantsOf(form)?.map(typeOf) ?? form.type ?? type;
+  return Array.isArray(types) ? types.includes(type) : types === type;
 }
 
 function typeOf(value: unknown): string {
