@@ -27,6 +27,20 @@ const edgeWorker = `
   import { forward } from "./dist/edge.mjs";
   export { Consul } from "./dist/edge.mjs";
   export default { fetch: (request, env) => forward(request, env.CONSUL.getByName("main")) };`;
+/** The floor of the edge: a read from memory, and a write of one row. */
+const emptyWorker = `
+  export class Consul {
+    constructor({ storage }) {
+      this.sql = storage.sql;
+      this.sql.exec("CREATE TABLE IF NOT EXISTS log (value TEXT)");
+    }
+    async fetch(request) {
+      if (request.method === "GET") return new Response(${JSON.stringify(value)});
+      this.sql.exec("INSERT INTO log VALUES (?)", await request.text());
+      return new Response("true");
+    }
+  }
+  export default { fetch: (request, env) => env.CONSUL.getByName("main").fetch(request) };`;
 
 export async function* interfaces(options: BenchOptions): AsyncGenerator<Figure> {
   const hasPlugins = options.command !== options.consul;
@@ -35,7 +49,7 @@ export async function* interfaces(options: BenchOptions): AsyncGenerator<Figure>
   await registerServices(agent);
   await put(agent, `/v1/kv/${key}`, value);
 
-  const pairs = [...(await applicationPairs(agent)), ...(hasPlugins ? pluginPairs(agent) : []), ...(await edgePairs(agent))];
+  const pairs = [...(await applicationPairs(agent)), ...(hasPlugins ? pluginPairs(agent) : []), ...(await edgePairs())];
   const selected = new RegExp(options.rows);
   for (const pair of pairs) if (selected.test(pair.name)) yield* compare(pair, options.effort);
 }
@@ -117,23 +131,23 @@ function pluginPairs(agent: RunningAgent): Pair[] {
   ];
 }
 
-async function edgePairs(agent: RunningAgent): Promise<Pair[]> {
+function startWorker(worker: string): ReturnType<typeof startWorkerd> {
+  const object = { name: "CONSUL", class_name: "Consul" };
+  return startWorkerd(workerFolder({ modules: { worker }, object, variables: { CONSUL_HTTP_TOKEN: edgeToken } }));
+}
+
+async function edgePairs(): Promise<Pair[]> {
   const stdin = { contents: edgeWorker, resolveDir: root };
   const { outputFiles } = await build({ stdin, bundle: true, format: "esm", write: false });
-  const workerd = await startWorkerd(
-    workerFolder({
-      modules: { worker: outputFiles[0]!.text },
-      object: { name: "CONSUL", class_name: "Consul" },
-      variables: { CONSUL_HTTP_TOKEN: edgeToken },
-    }),
-  );
+  const workerd = await startWorker(outputFiles[0]!.text);
+  const empty = await startWorker(emptyWorker);
 
   const headers = { "X-Consul-Token": edgeToken };
   const pair = (call: string, path: string, expected: string, init: RequestInit = {}): Pair => ({
     name: `edge: ${call}`,
     ours: requests(workerd.pid, workerd.url + path, expected, { ...init, headers }),
-    baseline: requests(agent.pid, urlOf(agent) + path, expected, init),
-    baselineName: "the agent",
+    baseline: requests(empty.pid, empty.url + path, expected, { ...init, headers }),
+    baselineName: "an empty Durable Object",
   });
   const write = { method: "PUT", body: value };
   await fetch(`${workerd.url}/v1/kv/${key}`, { ...write, headers });
