@@ -135,8 +135,9 @@ export class AclStore implements StoreApi {
       if (denied !== undefined)
         return Promise.resolve({ meta: denied.meta, rendered: request.render(denied.result, denied.meta) });
       const key = this.#views.keyPrefixOf(caller) + request.key;
+      const isKept = request.key.length <= keyLengthMax && (request.mustCache || this.#authorizedReads.admits(key));
       // An unfiltered result is shared by all callers that may see all of it.
-      if (request.key.length <= keyLengthMax) this.#authorizedReads.set(key, view === undefined ? request.key : key);
+      if (isKept) this.#authorizedReads.set(key, view === undefined ? request.key : key);
       const filteredRequest = view === undefined ? request : { ...this.#sharedResponses.around(request), key, view };
       if (blocking === undefined || blocking.minIndex <= 0) return this.#store.readShared(filteredRequest, blocking);
       return isFirst
