@@ -47,6 +47,8 @@ export function environmentOf(job: Pick<Job, "runtime" | "env" | "gate" | "downl
     // Tests of script checks run the system's own tools, such as sh and cat.
     ...(isWindows ? {} : { PATH: `${process.env.PATH}:/usr/bin:/bin` }),
     NO_COLOR: "1",
+    // Deno would ask its makers now and then, through the proxy of a test if there is one.
+    DENO_NO_UPDATE_CHECK: "1",
     CONSUL_RUNTIME: job.runtime,
     // The program is built. An edit during the run must not make a test build it again.
     CONSUL_AS_BUILT: "1",
