@@ -62,8 +62,8 @@ export class LeafRenewer {
   /**
    * Renews first if due, once for all callers. Rejects if no usable certificate is left.
    *
-   * A rotation wakes all watchers together, so their renewals are spread. Another caller may not
-   * ask again, and may come long after the rotation.
+   * A rotation wakes all watchers together, so their renewals are spread. Any other caller gets a
+   * new certificate at once, because it might ask only once, long after the rotation.
    */
   async current({ activeId, roots }: Roots, { isWatcher }: { readonly isWatcher: boolean }): Promise<Readonly<Held>> {
     const { clock, random, spread } = this.#options;

@@ -47,7 +47,7 @@ export function environmentOf(job: Pick<Job, "runtime" | "env" | "gate" | "downl
     // Tests of script checks run the system's own tools, such as sh and cat.
     ...(isWindows ? {} : { PATH: `${process.env.PATH}:/usr/bin:/bin` }),
     NO_COLOR: "1",
-    // Deno would ask its makers now and then, through the proxy of a test if there is one.
+    // Deno's check for a new release would appear among the requests at a test's proxy.
     DENO_NO_UPDATE_CHECK: "1",
     CONSUL_RUNTIME: job.runtime,
     // The program is built. An edit during the run must not make a test build it again.
