@@ -297,6 +297,20 @@ describe("AclStore", () => {
     }
   });
 
+  it("AclStore keeps a key's first read in a scan only if the caller has asked for caching", async () => {
+    const fixture = fixtureWith("key_prefix:a/:read");
+    const get = (key: string): Query => ({ kind: "kvGet", key: `a/${key}` });
+    const isCached = (query: Query) => fixture.aclStore.sharedNow(fixture.keyOf(query), "default", "t") !== undefined;
+    for (let key = 0; key < 600; key++) await fixture.read("t", get(`scanned-${key}`));
+
+    await fixture.read("t", get("once"));
+    const query = get("cached");
+    const render = (result: unknown) => ({ result });
+    await fixture.aclStore.readShared({ key: fixture.keyOf(query), query, options: asT, render, mustCache: true });
+
+    assert.deepEqual([isCached(get("once")), isCached(query)], [false, true]);
+  });
+
   it("AclStore responds the same for hidden and nonexistent services, nodes and keys", async () => {
     const about = (service: string, node: string, key: string): Query[] => [
       { kind: "checkedInstances", service, passingOnly: false },
