@@ -5,7 +5,7 @@ export const consulVersion = "2.1.1";
 export const newestTestedConsul = "2.1.1";
 
 /** This program's own release. `npm version` copies it from package.json. */
-export const proconsulVersion = "1.0.0-rc.5";
+export const proconsulVersion = "1.0.0-rc.6";
 
 /**
  * The format of the data that this release writes (adapters/ports/portable/storage/data-format.ts).
