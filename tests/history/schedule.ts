@@ -14,14 +14,18 @@ const mixedStages = upgradeOrder.indexOf("s3");
 
 /**
  * Upgrades every agent, and spreads `faults` over the time in which the voters have both releases.
- * A fault that occurs twice meets a leader of each release.
+ * A fault that occurs twice meets a leader of each release. Restores wait for the upgrade of the
+ * last server, because a leader rejects them while a server has an earlier data format.
  */
 export function upgradeSchedule(faults: readonly FaultKind[]): Step[] {
-  const kinds = [...new Set(faults)];
-  const steps = faults.map((kind, at): Step => {
-    const isRepetition = faults.indexOf(kind) < at;
+  const mixed = faults.filter((kind) => kind !== "restore");
+  const kinds = [...new Set(mixed)];
+  const steps = mixed.map((kind, at): Step => {
+    const isRepetition = mixed.indexOf(kind) < at;
     return { kind, leader: (kinds.indexOf(kind) + Number(isRepetition)) % 2 === 0 ? "old" : "new" };
   });
-  const during = (stage: number) => steps.filter((_, at) => Math.floor((at * mixedStages) / steps.length) === stage);
+  const restores = faults.filter((kind) => kind === "restore").map((kind): Step => ({ kind }));
+  const during = (stage: number) =>
+    stage === mixedStages ? restores : steps.filter((_, at) => Math.floor((at * mixedStages) / steps.length) === stage);
   return upgradeOrder.flatMap((_, stage): Step[] => [{ kind: "upgrade" }, ...during(stage)]);
 }
