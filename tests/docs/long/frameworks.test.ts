@@ -157,6 +157,7 @@ describe("the client under frameworks and development tools", () => {
       experimentalDecorators: true,
       skipLibCheck: true,
       types: ["node"],
+      rootDir: "src",
       outDir: "dist",
     };
     save("tsconfig.json", JSON.stringify({ compilerOptions }));
