@@ -479,8 +479,11 @@ async function examine(test: TestContext, cluster: Cluster, { code, severity, ca
   assert.match(findings[0]?.Fix ?? "", remedy);
   for (const secret of [machine.token, cluster.management]) assert.ok(!JSON.stringify([findings, warning]).includes(secret));
 
+  const broken = machine.agent;
   await repair();
   await cluster.manage("PUT", `/v1/kv/${machine.name}`, "repaired", machine.agent);
+  // Without a restart, the failed syncs can still turn into a warning until one succeeds.
+  if (machine.agent === broken) await broken.said(/Synced node info/);
   await machine.waitForWarnings((warnings) => warnings.length === 0);
   // Other agents of this cluster are still misconfigured.
   const remaining = await machine.doctor("-skip=agents");
@@ -505,7 +508,11 @@ it("consul doctor names each misconfiguration of an agent in a secure cluster", 
       examine(subtest, cluster, each),
     );
 
-  await Promise.all(misconfigurations.map(runCase));
+  // A member that has not yet heard of the original accepts the clone of a name, and its probes
+  // clear the clone's warning. So no other agent joins during that case.
+  const isClone = ({ code }: Misconfiguration) => code === "node-name-conflict";
+  await Promise.all(misconfigurations.filter(isClone).map(runCase));
+  await Promise.all(misconfigurations.filter((each) => !isClone(each)).map(runCase));
 
   const critical = cluster.servers.flatMap(warningsIn).filter((line) => line.includes("[ERROR]"));
   assert.deepEqual(critical, [], "the mistakes of other agents cause no critical warning at the servers");
