@@ -330,7 +330,9 @@ describe("concurrent NodeFileStore writes", () => {
       return isBroken ? Promise.reject(Object.assign(new Error("planted"), { code: "EIO" })) : well.open(path, ...rest);
     };
     const rename: FileSystem["rename"] = (from, to) => well.rename(from, to).then(() => void calls.push("rename"));
-    const files = new NodeFileStore(folder, [], { ...well, open, rename });
+    // The real check of the directory takes time, in which another write could already finish.
+    const inDirectory: FileSystem["inDirectory"] = (_, operation) => operation();
+    const files = new NodeFileStore(folder, [], { ...well, open, rename, inDirectory });
     await files.put("first", utf8("makes the folder")).catch(() => {});
     calls.length = 0;
     await body(files, calls).finally(() => rm(folder, { recursive: true }));
