@@ -5,13 +5,14 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
+import { extract } from "tar";
 import { connectPlugin, preparedQueriesPlugin } from "../../adapters/composition/features.ts";
 import type { KeyValueStore } from "../../adapters/ports/portable/storage/key-value-store.ts";
 import { Consul } from "../../adapters/runtimes/edge/edge.ts";
 import type { DurableObjectContext } from "../../adapters/runtimes/edge/platform.ts";
 import { createAgent } from "../../adapters/runtimes/web/embed.ts";
 import { assert } from "../support/harness.ts";
-import { root, run, temporaryFolder } from "../support/system.ts";
+import { root, temporaryFolder } from "../support/system.ts";
 import type { Get, Views } from "./views.ts";
 
 export const samplesDirectory = join(root, "tests/vectors/data-formats");
@@ -33,8 +34,7 @@ export function samplesOf(store: Store): readonly string[] {
 
 export async function unpack(sample: string): Promise<{ readonly folder: string; readonly expected: Expected }> {
   const folder = temporaryFolder();
-  const unpacked = await run("tar", ["-xf", join(samplesDirectory, `${sample}.tar.gz`), "--no-same-owner", "-C", folder]);
-  assert.equal(unpacked.code, 0, unpacked.stderr);
+  await extract({ file: join(samplesDirectory, `${sample}.tar.gz`), cwd: folder, preserveOwner: false, strict: true });
   return { folder, expected: JSON.parse(readFileSync(join(samplesDirectory, `${sample}.json`), "utf8")) };
 }
 

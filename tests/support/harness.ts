@@ -38,11 +38,14 @@ export function itExceptOn(
   const { platform } = process;
   const reason = platform === "win32" || platform === "darwin" ? reasons[platform] : undefined;
   if (reason === undefined) itWithCleanup(name, body);
-  else {
-    // scripts/testing/commands.ts counts these lines.
-    console.log(`NOT APPLICABLE: ${name}: ${reason}`);
-    it(name, { skip: reason }, () => {});
-  }
+  else skipAsNotApplicable(name, reason);
+}
+
+/** Reports one skipped test, which is no failure even with CI=true. */
+export function skipAsNotApplicable(name: string, reason: string): void {
+  // scripts/testing/commands.ts counts these lines.
+  console.log(`NOT APPLICABLE: ${name}: ${reason}`);
+  it(name, { skip: reason }, () => {});
 }
 
 const traps: readonly [object, string][] = [

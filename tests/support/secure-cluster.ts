@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { assert, type Cleanup } from "./harness.ts";
 import { claimPortRange } from "./port-range.ts";
-import { consulPath, RunningAgent, run, temporaryFolder } from "./program.ts";
+import { consulCommand, RunningAgent, run, temporaryFolder } from "./program.ts";
 import { waitFor } from "./wait-limit.ts";
 
 /** Starts the servers s1, s2, … on their own loopback addresses. All agents end with the test. */
@@ -13,9 +13,8 @@ export async function secureCluster(test: Cleanup, serverCount: number) {
   const { network } = await claimPortRange();
   const addressOf = (host: number): string => `${network}.0.${host}`;
   const hosts = Array.from({ length: serverCount }, (_, at) => at + 1);
-  const init = await run(consulPath, ["tls", "init", "-config-dir=.", ...hosts.map((host) => `s${host}=${addressOf(host)}`)], {
-    cwd,
-  });
+  const named = hosts.map((host) => `s${host}=${addressOf(host)}`);
+  const init = await run(...consulCommand(["tls", "init", "-config-dir=.", ...named]), { cwd });
   assert.equal(init.code, 0, init.stderr);
   const management = readFileSync(join(folder, "management.token"), "utf8").trim();
 

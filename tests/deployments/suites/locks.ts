@@ -5,7 +5,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { Client } from "../../../adapters/client/mesh/mesh.ts";
 import type { LockOptions } from "../../../adapters/client/types.ts";
-import { assert, type Cleanup, itWithCleanup as it } from "../../support/harness.ts";
+import { scriptLine } from "../../support/child-script.ts";
+import { assert, type Cleanup, itWithCleanup as it, itExceptOn } from "../../support/harness.ts";
 import { consulCommand } from "../../support/program.ts";
 import { waitFor, waitLimit } from "../../support/wait-limit.ts";
 import { type Deployment, type User, uniqueName, untilSuccess } from "../deployment.ts";
@@ -13,6 +14,7 @@ import { type Deployment, type User, uniqueName, untilSuccess } from "../deploym
 const callers = 250;
 /** A starved machine does not lose such a lock. */
 const lasting = { ttl: 60_000 };
+const withoutSignals = { win32: "Windows has no signals between processes" };
 
 const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
 const tryLock = (client: Client, name: string, options?: LockOptions): Promise<string> =>
@@ -49,8 +51,9 @@ async function hold(client: Client, name: string, options?: LockOptions) {
 
 /** Resolves when the job of `consul lock` runs. It lasts until `release`. */
 async function holdWithCommand(test: Cleanup, { env }: User, args: readonly string[]) {
-  const [program, words] = consulCommand(["lock", "-pass-stdin", ...args, "echo $CONSUL_LOCK_FENCE; exec cat"]);
-  const child = spawn(program, words, { env: { ...process.env, ...env, SHELL: "/bin/sh" } });
+  const job = scriptLine('out(process.env.CONSUL_LOCK_FENCE + "\\n"); await input();');
+  const [program, words] = consulCommand(["lock", "-pass-stdin", ...args, job]);
+  const child = spawn(program, words, { env: { ...process.env, ...env } });
   test.after(() => child.kill("SIGKILL"));
   const ended = once(child, "exit");
   const [line] = await Promise.race([once(child.stdout, "data"), once(child.stderr, "data")]);
@@ -177,12 +180,22 @@ export function describeLocks({ admin, createUser, node, hasAcls, agent, servers
     assert.equal((await client.kv.get(`${name}/.lock`))?.json<{ Limit: number }>().Limit, 3);
   });
 
-  it("client.lock and consul lock share the slots of a semaphore, and the command ends by its signal", async (test) => {
+  it("client.lock and consul lock share the slots of a semaphore", async (test) => {
     const name = uniqueName("pool");
     const { client } = await createUser(test, treeRules(name));
     const command = await holdWithCommand(test, await createUser(test, commandRules(name)), ["-n=2", name]);
     await hold(client, name, { limit: 2 });
     assert.equal(await tryLock(client, name, { limit: 2 }), "contended");
+
+    assert.deepEqual(await command.release(), [0, null]);
+    assert.equal(await tryLock(client, name, { limit: 2 }), "held");
+  });
+
+  itExceptOn(withoutSignals, "consul lock frees its slot at SIGTERM, and ends by that signal", async (test) => {
+    const name = uniqueName("pool");
+    const { client } = await createUser(test, treeRules(name));
+    const command = await holdWithCommand(test, await createUser(test, commandRules(name)), ["-n=2", name]);
+    await hold(client, name, { limit: 2 });
 
     command.child.kill("SIGTERM");
     assert.deepEqual(await command.ended, [null, "SIGTERM"]);
