@@ -5,12 +5,11 @@ import { delimiter, join } from "node:path";
 import { text, utf8 } from "../../core/base/bytes.ts";
 import type { CommandLine, ProcessCommand, ProcessResult } from "../../core/ports/process-runner.ts";
 import { script, scriptLine } from "../support/child-script.ts";
-import { assert, describe, itExceptOn } from "../support/harness.ts";
+import { assert, describe, itExceptOn, noSignals } from "../support/harness.ts";
 import { temporaryFolder } from "../support/system.ts";
 import { ample, claim, type Subject } from "./subject.ts";
 
 const isWindows = process.platform === "win32";
-const noSignals = { win32: "Windows has no signals between processes" };
 const noPipes = { win32: "Windows has no /dev", darwin: "only Linux needs and gets real pipes" };
 const said = (result: ProcessResult): string => (result.kind === "failed" ? result.error.message : text(result.output).trim());
 

@@ -41,6 +41,9 @@ export function itExceptOn(
   else skipAsNotApplicable(name, reason);
 }
 
+/** The reasons of {@link itExceptOn} for a test that sends a signal. */
+export const noSignals = { win32: "Windows has no signals between processes" };
+
 /** Reports one skipped test, which is no failure even with CI=true. */
 export function skipAsNotApplicable(name: string, reason: string): void {
   // scripts/testing/commands.ts counts these lines.

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import type { Client } from "../../../adapters/client/mesh/mesh.ts";
 import type { LockOptions } from "../../../adapters/client/types.ts";
 import { scriptLine } from "../../support/child-script.ts";
-import { assert, type Cleanup, itWithCleanup as it, itExceptOn } from "../../support/harness.ts";
+import { assert, type Cleanup, itWithCleanup as it, itExceptOn, noSignals } from "../../support/harness.ts";
 import { consulCommand } from "../../support/program.ts";
 import { waitFor, waitLimit } from "../../support/wait-limit.ts";
 import { type Deployment, type User, uniqueName, untilSuccess } from "../deployment.ts";
@@ -14,7 +14,6 @@ import { type Deployment, type User, uniqueName, untilSuccess } from "../deploym
 const callers = 250;
 /** A starved machine does not lose such a lock. */
 const lasting = { ttl: 60_000 };
-const withoutSignals = { win32: "Windows has no signals between processes" };
 
 const range = (length: number): number[] => Array.from({ length }, (_, at) => at);
 const tryLock = (client: Client, name: string, options?: LockOptions): Promise<string> =>
@@ -191,7 +190,7 @@ export function describeLocks({ admin, createUser, node, hasAcls, agent, servers
     assert.equal(await tryLock(client, name, { limit: 2 }), "held");
   });
 
-  itExceptOn(withoutSignals, "consul lock frees its slot at SIGTERM, and ends by that signal", async (test) => {
+  itExceptOn(noSignals, "consul lock frees its slot at SIGTERM, and ends by that signal", async (test) => {
     const name = uniqueName("pool");
     const { client } = await createUser(test, treeRules(name));
     const command = await holdWithCommand(test, await createUser(test, commandRules(name)), ["-n=2", name]);
